@@ -83,6 +83,9 @@ clusctl postgres backup set shop --repository s3://backups/shop --endpoint https
 clusctl postgres backup test shop
 clusctl postgres restore shop --in-place --time 2030-01-31T14:05:00Z
 clusctl postgres upgrade shop --to 18
+clusctl postgres history shop
+clusctl postgres undo shop --state 3fa85f64
+clusctl postgres readers shop --address 192.0.2.101/24
 clusctl postgres restore shop2 --from shop --time 2030-01-31T14:05:00Z --address 192.0.2.101/24 --port 5433
 clusctl affinity create Controllers --type DifferentNode DC1 DC2
 clusctl affinity set Controllers --soft

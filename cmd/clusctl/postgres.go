@@ -42,6 +42,7 @@ func (a *app) postgresCommand() *cobra.Command {
 		Long: postgresHelp, Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.postgresCreateCommand(), a.postgresRestartCommand(), a.postgresBackupCommand(), a.postgresRestoreCommand())
+	cmd.AddCommand(a.postgresReadersCommand())
 	cmd.AddCommand(a.postgresObjectCommands()...)
 	cmd.AddCommand(a.postgresSettingsCommands()...)
 	cmd.AddCommand(a.postgresReplaceCommands()...)

@@ -52,11 +52,8 @@ func repositoryFlags(cmd *cobra.Command, r *postgres.Repository) {
 	keyFile := flags.String("key-file", "", "file with its keys, as ACCESS_KEY:SECRET_KEY; - is standard input")
 	passphraseFile := flags.String("passphrase-file", "", "file with the passphrase that encrypts the repository; - is standard input")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
-		// An unset variable of a script must not select a default, such as the end of the archive.
-		for _, name := range []string{"repository", "time", "schedule", "full-schedule", "verify-schedule", "key-file", "passphrase-file"} {
-			if text, _ := flags.GetString(name); flags.Changed(name) && strings.TrimSpace(text) == "" {
-				return exit.Usagef("--%s is empty: give a value, or leave it out", name)
-			}
+		if err = refuseEmptyFlags(cmd, "repository", "time", "lsn", "state", "schedule", "full-schedule", "verify-schedule", "keep-time", "key-file", "passphrase-file"); err != nil {
+			return err
 		}
 		if *keyFile == "-" && *passphraseFile == "-" {
 			return exit.Usagef("only one of --key-file and --passphrase-file can read standard input")
@@ -75,6 +72,17 @@ func repositoryFlags(cmd *cobra.Command, r *postgres.Repository) {
 		}
 		return nil
 	}
+}
+
+// refuseEmptyFlags keeps an unset variable of a script from selecting a default, such as the end of
+// the archive.
+func refuseEmptyFlags(cmd *cobra.Command, names ...string) error {
+	for _, name := range names {
+		if text, _ := cmd.Flags().GetString(name); cmd.Flags().Changed(name) && strings.TrimSpace(text) == "" {
+			return exit.Usagef("--%s is empty: give a value, or leave it out", name)
+		}
+	}
+	return nil
 }
 
 func readCAFile(cmd *cobra.Command, file string) (string, error) {
@@ -123,6 +131,7 @@ func (a *app) postgresBackupSetCommand() *cobra.Command {
 	flags.StringVar(&p.VerifySchedule, "verify-schedule", "",
 		"when the backups and the WAL are read back, or "+postgres.VerifyOff+" (at first "+postgres.DefaultBackupVerifySchedule+")")
 	flags.Uint32Var(&p.Keep, "keep", 0, fmt.Sprintf("the number of full backups to keep (at first %d)", postgres.DefaultBackupKeep))
+	flags.StringVar(&p.KeepTime, "keep-time", "", "also keep all that a restore needs to reach this far back, such as 30d, or "+postgres.KeepTimeOff)
 	flags.BoolVar(&p.Force, "force", false, "leave the nodes that are down out of the proof")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if p.Name = args[0]; flags.Changed("keep") && p.Keep == 0 {
@@ -146,7 +155,7 @@ func (a *app) postgresBackupOffCommand() *cobra.Command {
 	dryRun(cmd)
 	yesFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.change(cmd, fmt.Sprintf("Turn off the backups of database %q? Later commits cannot be restored.", args[0]),
+		return a.change(cmd, fmt.Sprintf("Turn off the backups of database %q? Later commits cannot be restored, and the cluster forgets the keys and the passphrase.", args[0]),
 			policyChanger("would turn off the backups of database ", postgres.BackupPolicy{Name: args[0], Off: true}))
 	}
 	return cmd
@@ -217,6 +226,9 @@ func (l databaseBackups) print(s *screen, format string) error {
 		t.empty = "There is no backup yet."
 		fmt.Fprintf(s, "Repository  %s\nSchedule    %s; full: %s; full backups kept: %d\n",
 			printable.String(l.Repository), printable.String(l.Schedule), printable.String(l.FullSchedule), l.Keep)
+		if l.KeepTime != "" {
+			fmt.Fprintf(s, "Keep time   %s\n", printable.String(l.KeepTime))
+		}
 		if l.VerifySchedule != "" { // an earlier release verifies nothing
 			fmt.Fprintf(s, "Verify      %s\n", printable.String(l.VerifySchedule))
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -28,13 +29,14 @@ const postgresUpgradeHelp = `Upgrade a database to a later major version with pg
 The checks run while the database serves. Then it stops until pg_upgrade has copied the data, and the standbys are copied afterwards. ` +
 	`If pg_upgrade fails, the old version serves again. Every node keeps its old directory for clusctl postgres undo.`
 
-const postgresUndoHelp = `Return to the data that the last upgrade, restore in place or undo has replaced, or cancel one that is under way.
+const postgresUndoHelp = `Return to the data that the last upgrade, restore in place or undo has replaced, or to another state of clusctl postgres history.
 
-The commits made since then leave the database. Every node keeps the directory that has them.`
+The commits made since then leave the database. Every node keeps the directory that has them. Subscriptions are disabled. ` +
+	`During an upgrade or a restore, the command is the same as clusctl postgres cancel.`
 
 const postgresDiscardHelp = `Delete the directories that the nodes have kept after an upgrade, a restore in place or a forced promotion.
 
-They may hold commits that exist nowhere else, and clusctl postgres undo needs them.`
+They may hold commits that exist nowhere else, and clusctl postgres undo needs them. The backups of earlier states begin to expire.`
 
 const postgresRecreateHelp = `Let a database that has no data on any node begin as at its creation: empty, or from the directory of its property Adopt.
 
@@ -46,13 +48,24 @@ const replaceWaitTimeout = 24 * time.Hour
 func (a *app) postgresReplaceCommands() []*cobra.Command {
 	return []*cobra.Command{
 		a.postgresUpgradeCommand(),
-		a.replaces(&cobra.Command{Use: "undo NAME", Short: "Return to the data from before an upgrade or a restore", Long: postgresUndoHelp},
-			&postgres.ReplaceRequest{Action: postgres.Undo}, ""),
+		a.postgresUndoCommand(),
+		a.postgresHistoryCommand(),
+		a.replaces(&cobra.Command{Use: "cancel NAME", Short: "Cancel an upgrade, a restore or an undo that is under way"},
+			&postgres.ReplaceRequest{Action: postgres.Cancel}, ""),
 		a.replaces(&cobra.Command{Use: "discard NAME", Short: "Delete the data that an upgrade or a restore has replaced", Long: postgresDiscardHelp},
 			&postgres.ReplaceRequest{Action: postgres.Discard}, "delete them although the database has no primary"),
 		a.replaces(&cobra.Command{Use: "recreate NAME", Short: "Begin again without the data, which is lost", Long: postgresRecreateHelp},
 			&postgres.ReplaceRequest{Action: postgres.Recreate}, ""),
 	}
+}
+
+func (a *app) postgresUndoCommand() *cobra.Command {
+	req := &postgres.ReplaceRequest{Action: postgres.Undo}
+	cmd := a.replaces(&cobra.Command{Use: "undo NAME", Short: "Return to the data from before an upgrade or a restore", Long: postgresUndoHelp},
+		req, "go on although the directory may lack commits, or a standby lacks room")
+	cmd.Flags().StringVar(&req.State, "state", "", "the state to return to (default: the one that was replaced last)")
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return refuseEmptyFlags(cmd, "state") }
+	return cmd
 }
 
 func (a *app) postgresUpgradeCommand() *cobra.Command {
@@ -84,10 +97,11 @@ func (a *app) replaces(cmd *cobra.Command, req *postgres.ReplaceRequest, force s
 }
 
 // replaceQuestions say what each action costs.
-var replaceQuestions = map[postgres.ReplaceAction]string{
+var replaceQuestions = map[postgres.ReplaceAction]string{ //nolint:exhaustive // the others are no requests
 	postgres.RestoreInPlace: "Restore database %q? It serves no clients meanwhile, and commits that the restore lacks leave the database.",
 	postgres.Upgrade:        "Upgrade database %q? It serves no clients while its data is copied.",
-	postgres.Undo:           "Undo the last upgrade or restore of database %q? The commits made since then leave the database.",
+	postgres.Undo:           "Return database %q to that data? The commits made since then leave the database.",
+	postgres.Cancel:         "Cancel the operation on database %q? Its work so far is lost.",
 	postgres.Discard:        "Delete the kept directories of database %q? They may hold commits that exist nowhere else.",
 	postgres.Recreate:       "Let database %q begin without its data? Its clients can then write to it.",
 }
@@ -109,10 +123,11 @@ func (a *app) replaceDatabase(cmd *cobra.Command, req postgres.ReplaceRequest, f
 		}))
 	}
 	if !f.yes {
-		if err = confirm(ctx, fmt.Sprintf(replaceQuestions[req.Action], req.Name)); err != nil {
+		if err = confirm(ctx, fmt.Sprintf(replaceQuestions[cmp.Or(plan.Action, req.Action)], req.Name)); err != nil {
 			return err
 		}
 	}
+	req.Basis = plan.Basis
 	answer, err := w.repeatReplace(ctx, req)
 	if err == nil && answer.Begun && answer.Fault == "" {
 		answer, err = w.awaitReplace(ctx, req)

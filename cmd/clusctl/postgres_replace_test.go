@@ -22,6 +22,12 @@ func TestReplaceCommands(t *testing.T) {
 		{command: "upgrade shop --to 18", want: "--yes"},
 		{command: "upgrade shop --yes", want: "takes --to"},
 		{command: "discard shop", want: "--yes"},
+		{command: "cancel shop", want: "Cancel the operation"},
+		{command: "undo shop --yes --state=", want: "--state is empty"},
+		{command: "undo shop --yes --state 0a1b2c3d", want: "the outcome", orders: 1},
+		{command: "restore shop --in-place --yes --lsn 0/16B3748", want: "the outcome", orders: 1},
+		{command: "restore shop --in-place --yes --lsn 16B3748", want: "is not an LSN"},
+		{command: "restore shop --in-place --yes --lsn 0/1 --time 2030-01-31T14:05Z", want: "either a time or an LSN"},
 		{command: "restore shop --yes", want: "takes --in-place"},
 		{command: "restore shop --in-place --yes --time=", want: "--time is empty"},
 		{command: "restore shop --in-place --yes --repository /b", want: "takes no --repository"},
@@ -39,6 +45,9 @@ func TestReplaceCommands(t *testing.T) {
 		for _, r := range d.replaced {
 			if !r.Check {
 				orders = append(orders, r)
+			}
+			if !r.Check && r.Basis != "the basis" {
+				t.Errorf("%s has sent the basis %q", c.command, r.Basis)
 			}
 		}
 		if !strings.Contains(out, c.want) || len(orders) != c.orders || c.orders > 0 && (!d.replaced[0].Check || d.replaced[0].Token != orders[0].Token) {

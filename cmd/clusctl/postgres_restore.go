@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -31,7 +30,7 @@ const postgresBackupTestHelp = `Prove that the backups can be restored. The data
 One node restores into a scratch directory beside its own, replays the WAL, opens the result, and removes it. It needs room for that.`
 
 // inPlaceFlags are the flags of postgres restore that go with --in-place.
-var inPlaceFlags = []string{"in-place", "time", "force", "wait-timeout", "dry-run", "yes"}
+var inPlaceFlags = []string{"in-place", "time", "lsn", "state", "force", "wait-timeout", "dry-run", "yes"}
 
 func (a *app) postgresRestoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -41,16 +40,21 @@ func (a *app) postgresRestoreCommand() *cobra.Command {
 	var r postgres.Restore
 	flags := cmd.Flags()
 	inPlace := flags.Bool("in-place", false, "replace the data of the database NAME")
-	force := flags.Bool("force", false, "restore in place to the end of an archive that lacks the newest commits")
+	force := flags.Bool("force", false, "restore in place although the archive lacks the newest commits, or a standby lacks room")
+	state := flags.String("state", "", "with --in-place, take the backups of this state of clusctl postgres history")
 	flags.StringVar(&r.From, "from", "", "the original database; if it is gone, give --repository instead")
-	flags.StringVar(&r.Time, "time", "", "a time with a zone, such as 2030-01-31T14:05:00Z (default: the end of the archive)")
+	applyTarget := targetFlags(cmd, &r.Time)
 	repositoryFlags(cmd, &r.Repository)
 	req := &postgres.CreateRequest{CreateOptions: postgres.CreateOptions{Restore: &r}}
 	f := databaseFlags(cmd)
 	create := a.createsDatabase(cmd, req, f, "those of the original, or else that of the address").RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		switch {
+		switch err := applyTarget(); {
+		case err != nil:
+			return err
 		case *inPlace:
+		case *state != "":
+			return exit.Usagef("--state needs --in-place")
 		case *force:
 			return exit.Usagef("--force needs --in-place")
 		case req.Address == "" && r.From == "" && r.Repository.Location == "":
@@ -64,9 +68,24 @@ func (a *app) postgresRestoreCommand() *cobra.Command {
 		if !flags.Changed("wait-timeout") {
 			f.limit = replaceWaitTimeout
 		}
-		return a.replaceDatabase(cmd, postgres.ReplaceRequest{Name: args[0], Action: postgres.RestoreInPlace, Time: r.Time, Force: *force}, f)
+		return a.replaceDatabase(cmd, postgres.ReplaceRequest{Name: args[0], Action: postgres.RestoreInPlace, Time: r.Time, State: *state, Force: *force}, f)
 	}
 	return cmd
+}
+
+// targetFlags adds the flags that say where a restore stops. apply checks them, and sets the text.
+func targetFlags(cmd *cobra.Command, text *string) (apply func() error) {
+	moment := cmd.Flags().String("time", "", "a time with a zone, such as 2030-01-31T14:05:00Z (default: the end of the archive)")
+	lsn := cmd.Flags().String("lsn", "", "stop before this position of the WAL, such as 0/16B3748")
+	return func() (err error) {
+		if err = refuseEmptyFlags(cmd, "time", "lsn"); err != nil {
+			return err
+		}
+		if *text, err = postgres.TargetText(*moment, *lsn); err != nil {
+			return exit.With(exit.Usage, err)
+		}
+		return nil
+	}
 }
 
 // checkInPlace refuses what describes a new database.
@@ -86,13 +105,13 @@ func (a *app) postgresBackupTestCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "test NAME", Short: "Prove a restore, without touching the database", Long: postgresBackupTestHelp}
 	var req postgres.RestoreTest
 	flags, dry := cmd.Flags(), dryRun(cmd)
-	flags.StringVar(&req.Time, "time", "", "a time with a zone, such as 2030-01-31T14:05:00Z (default: the end of the archive)")
+	applyTarget := targetFlags(cmd, &req.Time)
 	flags.StringVar(&req.Node, "node", "", "the node that restores (default: a standby)")
 	limit := flags.Duration("wait-timeout", replaceWaitTimeout, "maximum time to wait")
 	a.completeFlag(cmd, "node", client.Nodes)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if flags.Changed("time") && strings.TrimSpace(req.Time) == "" {
-			return exit.Usagef("--time is empty: give a value, or leave it out")
+		if err := applyTarget(); err != nil {
+			return err
 		}
 		req.Name, req.Token = args[0], rand.Text()
 		answer := postgres.RestoreTestAnswer{Pending: true}

@@ -70,10 +70,18 @@ func (d *fakeDatabase) control(in wire.ClusterControlIn) wire.ClusterControlOut 
 		if json.Unmarshal(in.InBuffer, &change) == nil && !change.DryRun {
 			d.named = change.Node
 		}
-	case control.ChangeSettings.Code, control.SetDatabaseBackup.Code:
+	case control.ChangeSettings.Code, control.SetDatabaseBackup.Code, control.AddDatabaseReaders.Code:
 		d.requests, answer = append(d.requests, string(in.InBuffer)), 1
 	case control.ListDatabaseBackups.Code:
 		answer = postgres.BackupList{Repository: "/b", Schedule: "6h", FullSchedule: "7d", Keep: 2, Backups: fakeBackups}
+	case control.ReadDatabaseHistory.Code:
+		answer = postgres.History{Notes: []string{"the directories of C are not listed"}, States: []postgres.DataState{
+			{
+				ID: "0a1b2c3d", Major: 15, Ended: time.Unix(60, 0), EndedBy: postgres.Upgrade, Backups: 2, Earliest: time.Unix(0, 0),
+				Directories: []postgres.KeptDirectory{{Node: "A", Complete: true}, {Node: "B"}},
+			},
+			{ID: "4e5f6a7b", Major: 18, Present: true},
+		}}
 	case control.BackUpDatabase.Code:
 		if answer = (postgres.BackupAnswer{Pending: true}); slices.Contains(d.requests, string(in.InBuffer)) {
 			answer = postgres.BackupAnswer{Backups: fakeBackups}
@@ -84,7 +92,7 @@ func (d *fakeDatabase) control(in wire.ClusterControlIn) wire.ClusterControlOut 
 		_ = json.Unmarshal(in.InBuffer, &r) // the test checks the request
 		begun := !r.Check && r.Action != postgres.Discard && r.Action != postgres.Recreate
 		d.replaced = append(d.replaced, r)
-		answer = postgres.ReplaceAnswer{Begun: begun, Pending: begun, Detail: "the plan"}
+		answer = postgres.ReplaceAnswer{Begun: begun, Pending: begun, Detail: "the plan", Basis: "the basis"}
 	case control.ReadReplacement.Code:
 		answer = postgres.ReplaceAnswer{Begun: true, Detail: "the outcome", Fault: d.fault}
 	case control.TestDatabaseRestore.Code:
@@ -230,6 +238,11 @@ NODE  INSTANCE  STATE   DATABASE   SYNCHRONOUS  LAG
 A     shop-A    Online  streaming  yes          0 B
 B     shop-B    Online  primary    yes
 C     shop-C    Online  streaming  yes          0 B
+`,
+	"history": `STATE     VERSION  ENDED                            DIRECTORIES              BACKUPS
+0a1b2c3d  15       1970-01-01T00:01:00Z by upgrade  A, B (may lack commits)  2 since 1970-01-01T00:00:00Z
+4e5f6a7b  18       not yet                          -                        -
+note: the directories of C are not listed
 `,
 	"backup list": `Repository  /b
 Schedule    6h; full: 7d; full backups kept: 2

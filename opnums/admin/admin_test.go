@@ -170,7 +170,7 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 		Properties Quorum Relations ResourceState ShownKey StateSequence Topology TypeOf
 		AllProperties Find Links List Snapshot
 		AttributesOf Checkpoints DescribeGroupSet DescribeGroupSets Disks FindClone GroupLinks ObserveClone ProviderNames SupposeClone
-		DatabaseBackups Domain DomainMembership ObserveDatabase ObserveSettings
+		DatabaseBackups DatabaseHistory Domain DomainMembership ObserveDatabase ObserveSettings
 		Ask DryRun FollowDrain Forecast ForecastEviction Observe ObserveDrain Secrets Suppose
 		AccessList AddressOf ClusterLog Fencing Applications ApplicationsOf Incidents ForecastGroups FollowGuests Migration Migrations PendingVotes PlanRebalance Processes Votes VotesWithout VotesWithWeight Witness`)
 	for method := range reflect.TypeFor[*Session]().Methods() {

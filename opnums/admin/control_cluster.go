@@ -46,6 +46,8 @@ func clusterControls() []controlRow {
 		serve(control.ChangeSettings, changeSettings, describeSettings),
 		serve(control.SetDatabaseBackup, setDatabaseBackup, describePolicy),
 		serve(control.ListDatabaseBackups, (*Session).DatabaseBackups, nil),
+		serve(control.ReadDatabaseHistory, (*Session).DatabaseHistory, nil),
+		serve(control.AddDatabaseReaders, addDatabaseReaders, describeReaders),
 		serve(control.BackUpDatabase, (*Session).BackUpDatabase, describeBackupRequest),
 		serve(control.ReplaceDatabase, (*Session).ReplaceDatabase, describeReplaceRequest),
 		serve(control.ReadReplacement, (*Session).ReadReplacement, nil),

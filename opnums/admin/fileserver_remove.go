@@ -75,7 +75,7 @@ func (r *remover) chooseOwnGroup(tx *registry.Tx, g *entry, providers []member) 
 		}
 	}
 	if r.others(g) == nil {
-		r.group = g
+		r.groups = append(r.groups, g)
 	}
 	return nil
 }

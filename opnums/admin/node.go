@@ -73,6 +73,12 @@ func (s *Session) NodeState(node Object) (state uint32, err error) {
 
 // PauseNode stops groups from being placed on a node. The groups that it hosts stay there.
 func (s *Session) PauseNode(node Object) error {
+	if err := s.requireAll(node); err != nil {
+		return err
+	}
+	if err := s.checkNoReplacement(node); err != nil {
+		return err
+	}
 	return s.request(failover.Request{Kind: failover.RequestPauseNode}, node)
 }
 
@@ -96,6 +102,9 @@ func (s *Session) drain(flags uint32, nodes ...Object) error {
 	if unknown := flags &^ DrainFlags; unknown != 0 {
 		s.noteFlags(unknown)
 		return refusef(win32.ErrInvalidParameter, "clusd does not implement the flags %#x of a drain: leave them out", unknown)
+	}
+	if err := s.checkNoReplacement(nodes[0]); err != nil {
+		return err
 	}
 	return s.request(failover.Request{Kind: failover.RequestPauseNode, Drain: true, Flags: flags}, nodes...)
 }

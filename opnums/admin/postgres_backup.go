@@ -49,7 +49,7 @@ func policyProperties(p *postgres.BackupPolicy) (list []bulk.Property, err error
 	}
 	texts := repositoryTexts(postgres.ForBackup, p.Repository)
 	texts[postgres.PropBackupSchedule], texts[postgres.PropBackupFullSchedule] = p.Schedule, p.FullSchedule
-	texts[postgres.PropBackupVerifySchedule] = p.VerifySchedule
+	texts[postgres.PropBackupVerifySchedule], texts[postgres.PropBackupKeepTime] = p.VerifySchedule, p.KeepTime
 	if list, err = givenTexts(texts); p.Keep != 0 {
 		list = append(list, privateProperty(postgres.PropBackupKeep, proplist.SyntaxDWord, registry.EncodeDWord(p.Keep)))
 	}
@@ -84,6 +84,7 @@ func (s *Session) DatabaseBackups(name string) (postgres.BackupList, error) {
 		FullSchedule:   cmp.Or(b.values.text(postgres.PropBackupFullSchedule), postgres.DefaultBackupFullSchedule),
 		VerifySchedule: cmp.Or(b.values.text(postgres.PropBackupVerifySchedule), postgres.DefaultBackupVerifySchedule),
 		Keep:           cmp.Or(b.values.number(postgres.PropBackupKeep), postgres.DefaultBackupKeep),
+		KeepTime:       b.values.text(postgres.PropBackupKeepTime),
 	}, err
 }
 

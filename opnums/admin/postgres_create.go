@@ -4,23 +4,18 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/failover/engine"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
-	"clusd/internal/api/routed"
 	"clusd/internal/cluster/claimindex"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
-	"clusd/resmon/types"
 )
 
 // CreatePostgreSQL creates a replicated database in one transaction: a clone of type PostgreSQL,
@@ -122,10 +117,11 @@ type newDatabase struct {
 
 // plan turns the request into a clone and a group, and validates both.
 func (d *newDatabase) plan(tx *registry.Tx) error {
-	subnet, err := d.placeAddress(tx)
+	placed, subnet, err := placeAddress(tx, d.req.Address)
 	if err != nil {
 		return err
 	}
+	d.address = placed
 	change := &clones.Change{Verb: clones.Create, Name: d.req.Name, Type: postgres.Type, InstancesOnly: true}
 	if change.Properties, err = d.cloneProperties(tx, subnet); err != nil {
 		return err
@@ -143,10 +139,6 @@ func (d *newDatabase) plan(tx *registry.Tx) error {
 	if _, missing := d.clone.find(tx); missing == nil {
 		return refusef(win32.ErrObjectAlreadyExists, "clone %q already exists", d.req.Name)
 	}
-	kind, length := "IPv6 Address", privateProperty("PrefixLength", proplist.SyntaxDWord, registry.EncodeDWord(uint32(d.address.Bits())))
-	if d.address.Addr().Is4() {
-		kind, length = "IP Address", textProperty("SubnetMask", net.IP(net.CIDRMask(d.address.Bits(), 32)).String())
-	}
 	d.primary = &creation{Session: d.Session}
 	for _, o := range []*bulk.Object{
 		{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: role}},
@@ -154,58 +146,11 @@ func (d *newDatabase) plan(tx *registry.Tx) error {
 			Ref: bulk.Ref{Class: bulk.ClassResource, Name: role}, Group: role, Type: clones.RoleType,
 			Properties: []bulk.Property{textProperty(clones.RoleProperty, d.req.Name)},
 		},
-		{
-			Ref: bulk.Ref{Class: bulk.ClassResource, Name: address}, Group: role, Type: kind, Dependencies: [][]string{{role}},
-			Properties: []bulk.Property{textProperty("Address", d.address.Addr().String()), length},
-		},
+		addressResource(address, role, d.address, [][]string{{role}}),
 	} {
 		d.primary.objects = append(d.primary.objects, &newObject{Object: o, id: schema.NewID()})
 	}
 	return d.primary.validate(tx)
-}
-
-// placeAddress parses the address, and returns the subnet of the cluster network that carries it.
-// That subnet supplies a missing prefix length. On a routed network it is the address alone.
-func (d *newDatabase) placeAddress(tx *registry.Tx) (subnet netip.Prefix, err error) {
-	text, _, hasLength := strings.Cut(d.req.Address, "/")
-	address, err := netip.ParseAddr(text)
-	if err == nil && hasLength {
-		d.address, err = netip.ParsePrefix(d.req.Address)
-	}
-	if err != nil {
-		return subnet, refusef(win32.ErrInvalidParameter, "%q is not an address such as 192.0.2.100/24", d.req.Address)
-	}
-	networks, err := engine.Networks(tx)
-	if err != nil {
-		return subnet, err
-	}
-	chosen := engine.DerivedAddress(types.Properties{"Address": text}, networks).Text("Network")
-	var known []string
-	for _, n := range networks {
-		for _, prefix := range []string{n.Prefix, n.IPv6Prefix} {
-			p, none := netip.ParsePrefix(prefix)
-			if none != nil || n.Role&^schema.RoleInternal == 0 {
-				continue
-			}
-			known = append(known, prefix)
-			switch router := routed.Router(p, n.Nodes...); {
-			case router == address:
-				return subnet, refusef(win32.ErrInvalidParameter, "%s is the router of network %q: choose a free address", address, n.Name)
-			case router.IsValid() && address.Is4() && n.Name == chosen:
-				subnet = netip.PrefixFrom(address, address.BitLen())
-			case p.Contains(address) && p.Bits() > subnet.Bits():
-				subnet = p
-			}
-		}
-	}
-	if !subnet.IsValid() {
-		return subnet, refusef(win32.ErrInvalidParameter, "no network of the cluster that is open to clients holds %s: choose a free address in one of them (%s)",
-			address, cmp.Or(strings.Join(known, ", "), "there is none"))
-	}
-	if !hasLength {
-		d.address = netip.PrefixFrom(address, subnet.Bits())
-	}
-	return subnet, nil
 }
 
 func privateProperty(name string, syntax proplist.Syntax, data []byte) bulk.Property {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -42,7 +43,7 @@ func (s *Session) ReplaceDatabase(req postgres.ReplaceRequest) (answer postgres.
 	if err = s.requireAll(); err != nil {
 		return answer, err
 	}
-	r := &replacement{req: req}
+	r := &replacement{req: req, answer: postgres.ReplaceAnswer{Action: req.Action}}
 	if err = r.load(s); err != nil {
 		return answer, err
 	}
@@ -53,10 +54,10 @@ func (s *Session) ReplaceDatabase(req postgres.ReplaceRequest) (answer postgres.
 		return known, nil
 	case r.record.Outcome != nil && r.record.Outcome.CancelledBy == req.Token: // it must not become an undo
 		return postgres.ReplaceAnswer{Detail: "the replacement is cancelled, and the present data stays"}, nil
-	case order != nil && req.Action == postgres.Undo:
+	case order != nil && cancels(req):
 		err = r.cancel()
 	case order != nil:
-		err = r.refuse("its %s is under way: wait, or cancel that with clusctl postgres undo", order.Action)
+		err = r.refuse("its %s is under way: wait, or cancel that with clusctl postgres cancel", order.Action)
 	default:
 		err = r.begin()
 	}
@@ -90,10 +91,19 @@ func outcomeOf(record rule.Record, token string) postgres.ReplaceAnswer {
 	return postgres.ReplaceAnswer{}
 }
 
+// cancels reports whether a request ends a replacement that is under way. Scripts for release 0.5.0
+// do that with an undo.
+func cancels(req postgres.ReplaceRequest) bool {
+	return req.Action == postgres.Cancel || req.Action == postgres.Undo && req.State == ""
+}
+
 func describeReplaceRequest(req *postgres.ReplaceRequest) string {
 	var details []string
 	if req.Time != "" {
 		details = append(details, "time "+req.Time)
+	}
+	if req.State != "" {
+		details = append(details, "state "+req.State)
 	}
 	if req.Major != 0 {
 		details = append(details, fmt.Sprint("to ", req.Major))
@@ -153,8 +163,21 @@ func (r *replacement) note(format string, args ...any) {
 	r.answer.Notes = append(r.answer.Notes, fmt.Sprintf(format, args...))
 }
 
+// agree sets the basis of the answer, and refuses a request that was confirmed for another. details
+// are what the question has shown besides the action and the present data.
+func (r *replacement) agree(details ...string) error {
+	order, last := cmp.Or(r.record.Replacement, &rule.Replacement{}), cmp.Or(r.record.Outcome, &rule.Outcome{})
+	r.answer.Basis = postgres.Digest([]string{string(r.answer.Action), r.record.Epoch, order.ID, last.ID}, details)
+	if r.req.Basis != "" && r.req.Basis != r.answer.Basis {
+		return r.refuse("its state has changed since the question was asked: check the request again")
+	}
+	return nil
+}
+
 func (r *replacement) begin() error {
-	switch r.req.Action {
+	switch r.req.Action { //nolint:exhaustive // the others are no requests
+	case postgres.Cancel:
+		return r.refuse("it has no restore, upgrade or undo under way%s", r.lastOutcome())
 	case postgres.RestoreInPlace:
 		return r.restore()
 	case postgres.Upgrade:
@@ -169,38 +192,75 @@ func (r *replacement) begin() error {
 	return refusef(win32.ErrInvalidParameter, "unknown action %q", r.req.Action)
 }
 
+// lastOutcome returns a clause about the last replacement, with a leading separator, or "".
+func (r *replacement) lastOutcome() string {
+	last := r.record.Outcome
+	switch {
+	case last == nil:
+		return ""
+	case last.Fault != "":
+		return fmt.Sprintf("; its last %s has failed (%s), and has changed nothing", cmp.Or(last.Action.Noun(), "operation"), last.Fault)
+	}
+	return "; the last one is complete: " + last.Detail
+}
+
 // askInstances sets facts. ready is false after an error, and while an answer is pending. An instance
 // of an earlier release is a fault, because it would ignore the order.
 func (r *replacement) askInstances() (ready bool, err error) {
-	ctx, cancel := r.limitedContext(surveyTimeout)
-	defer cancel()
 	req := r.req
 	req.Check = r.onlyChecks()
-	r.facts = make([]postgres.ReplaceFacts, len(r.hosts))
-	var wg sync.WaitGroup
-	for i, h := range r.hosts {
-		if h.instance == "" {
-			continue
-		}
-		wg.Go(func() {
-			if fault := r.askNode(ctx, h.ID, h.instance, postgres.Type, control.CallPostgreSQLReplace, req, &r.facts[i]); fault != "" {
-				r.facts[i].Fault = fault
-			}
-		})
-	}
-	wg.Wait()
+	return r.askInstancesFor(req)
+}
+
+func (r *replacement) askInstancesFor(req postgres.ReplaceRequest) (ready bool, err error) {
+	r.facts = r.replaceFacts(req)
 	var faults []string
 	for i, f := range r.facts {
 		if f.Fault != "" {
 			faults = append(faults, r.hosts[i].Name+": "+f.Fault)
 		}
 		r.answer.Pending = r.answer.Pending || f.Pending
-		r.answer.Notes = append(r.answer.Notes, f.Notes...)
+		for _, note := range f.Notes {
+			if !slices.Contains(r.answer.Notes, note) {
+				r.answer.Notes = append(r.answer.Notes, note)
+			}
+		}
 	}
 	if faults != nil {
 		return false, r.refuse("%s", strings.Join(faults, "; "))
 	}
 	return !r.answer.Pending, nil
+}
+
+// replaceFacts asks the running instances, and returns their answers by host.
+func (b *backupScope) replaceFacts(req postgres.ReplaceRequest) []postgres.ReplaceFacts {
+	ctx, cancel := b.limitedContext(surveyTimeout)
+	defer cancel()
+	facts := make([]postgres.ReplaceFacts, len(b.hosts))
+	var wg sync.WaitGroup
+	for i, h := range b.hosts {
+		if h.instance == "" {
+			continue
+		}
+		wg.Go(func() {
+			if fault := b.askNode(ctx, h.ID, h.instance, postgres.Type, control.CallPostgreSQLReplace, req, &facts[i]); fault != "" {
+				facts[i].Fault = fault
+			}
+		})
+	}
+	wg.Wait()
+	return facts
+}
+
+// requireStates refuses an order of which an instance of release 0.5.0 would drop a part.
+func (r *replacement) requireStates() error {
+	for i, h := range r.hosts {
+		if h.instance != "" && !r.facts[i].KnowsStates {
+			return refusef(win32.ErrClusterUpgradeIncompatible,
+				"the instance on %s runs an earlier release of clusd, which knows no states and no LSN: upgrade that node, and restart the instance", h.Name)
+		}
+	}
+	return nil
 }
 
 // candidates returns the indexes of the hosts that could take the primary role, with that of a node
@@ -268,10 +328,10 @@ func (r *replacement) change(write func(*registry.Tx, *clonestore.Clone, rule.Re
 	})
 }
 
-// order has a host replace the data.
-func (r *replacement) order(host int, order rule.Replacement) error {
-	if r.onlyChecks() {
-		return nil
+// order has a host replace the data. shown is passed to agree.
+func (r *replacement) order(host int, order rule.Replacement, shown ...string) error {
+	if err := r.agree(shown...); err != nil || r.onlyChecks() {
+		return err
 	}
 	order.ID, order.Action = r.req.Token, r.req.Action
 	order.Node = strings.ToLower(r.hosts[host].Name)
@@ -291,9 +351,10 @@ func (r *replacement) start() error {
 }
 
 func (r *replacement) cancel() error {
+	r.answer.Action = postgres.Cancel
 	r.answer.Detail = fmt.Sprintf("its %s is cancelled, and the present data stays", r.record.Replacement.Action)
-	if r.onlyChecks() {
-		return nil
+	if err := r.agree(); err != nil || r.onlyChecks() {
+		return err
 	}
 	return r.change(func(tx *registry.Tx, c *clonestore.Clone, now rule.Record) error {
 		return c.SetRecord(tx, now.Cancelled(r.req.Token).Encode())

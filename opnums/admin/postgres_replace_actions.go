@@ -16,7 +16,7 @@ import (
 // This file has the checks of each action of ReplaceDatabase.
 
 func (r *replacement) restore() error {
-	target, err := postgres.ParseRestoreTime(r.req.Time)
+	target, err := postgres.ParseRestoreTarget(r.req.Time)
 	if err != nil {
 		return refusef(win32.ErrInvalidParameter, "%v", err)
 	}
@@ -26,39 +26,84 @@ func (r *replacement) restore() error {
 	if ready, failed := r.askInstances(); !ready {
 		return failed
 	}
-	ctx, cancel := r.limitedContext(repositoryTimeout)
-	defer cancel()
-	list, err := r.listFromAny(ctx, r.config.Repository)
+	backup, err := r.chooseBackup(target)
 	if err != nil {
 		return err
 	}
-	backup, err := postgres.ChooseBackup(list, target, time.Now())
+	list, err := r.candidates(r.record.Primary.Node) // the last primary can archive its remaining WAL
 	if err != nil {
-		return refusef(win32.ErrInvalidParameter, "database %q cannot be restored from %s: %v", r.db.Name, r.config.Repository.Location, err)
+		return err
 	}
-	host, err := r.hostWithRoom(backup.Bytes + backup.Bytes/10)
-	if err != nil {
+	at := slices.IndexFunc(list, func(i int) bool { return r.hasRoom(i, backup.Bytes) })
+	if at < 0 {
+		return r.refuse("%s: make room", r.lackOfRoom(list[0], backup.Bytes))
+	}
+	host := list[at]
+	if err = r.checkRoomForCopies(host, backup.Bytes); err != nil {
 		return err
 	}
 	r.answer.Detail = fmt.Sprintf("%s restores the backup %s, and the WAL that follows it", r.hosts[host].Name, backup.Label)
 	if len(r.db.Promoted) > 0 && !r.onlyChecks() {
 		// A recovery knows that it has reached a time only when it meets a later commit.
-		if fault := r.flushArchive(r.db.Name); fault != "" && target.IsZero() && !r.req.Force {
+		keepsAll := target.IsEnd() && r.req.State == "" && !r.req.Force
+		if fault := r.flushArchive(r.db.Name); fault != "" && keepsAll {
 			return r.refuse("its archive lacks the newest commits (%s): repair the archive, give a time, or force the restore", fault)
 		}
 	}
-	return r.order(host, rule.Replacement{Time: target, Force: r.req.Force})
+	order := rule.Replacement{Time: target.Time, LSN: target.LSN, State: r.req.State, Force: r.req.Force}
+	return r.order(host, order, backup.Stanza)
 }
 
-// hostWithRoom prefers the last primary, which can archive its remaining WAL. The room of a node whose
-// instance is offline is unknown.
-func (r *replacement) hostWithRoom(need uint64) (int, error) {
-	list, err := r.candidates(r.record.Primary.Node)
-	if err != nil {
-		return 0, err
+// chooseBackup returns the backup with which a restore begins.
+func (r *replacement) chooseBackup(target postgres.RestoreTarget) (backup postgres.Backup, err error) {
+	if target.LSN != 0 || r.req.State != "" {
+		if err = r.requireStates(); err != nil {
+			return backup, err
+		}
 	}
-	at := slices.IndexFunc(list, func(i int) bool { return r.facts[i].Room > need })
-	return list[max(at, 0)], nil
+	ctx, cancel := r.limitedContext(repositoryTimeout)
+	defer cancel()
+	list, err := r.listFromAny(ctx, r.config.Repository)
+	if err != nil {
+		return backup, err
+	}
+	if r.req.State != "" {
+		list, err = postgres.BackupsOf(list, r.req.State)
+	}
+	if err == nil {
+		backup, err = postgres.ChooseBackup(list, target, time.Now())
+	}
+	if err != nil {
+		err = refusef(win32.ErrInvalidParameter, "database %q cannot be restored from %s: %v", r.db.Name, r.config.Repository.Location, err)
+	}
+	return backup, err
+}
+
+// roomFor returns the free bytes that a second directory with some data needs.
+func roomFor(bytes uint64) uint64 { return bytes + bytes/10 }
+
+// hasRoom is true for a host whose room is unknown, as while its instance is offline.
+func (r *replacement) hasRoom(host int, bytes uint64) bool {
+	return r.facts[host].Room == 0 || r.facts[host].Room > roomFor(bytes)
+}
+
+func (r *replacement) lackOfRoom(host int, bytes uint64) string {
+	return fmt.Sprintf("%s needs %d MiB beside its data directory, but %d MiB are free", r.hosts[host].Name, roomFor(bytes)>>20, r.facts[host].Room>>20)
+}
+
+// checkRoomForCopies refuses to stop a database that serves if a standby could not copy the new
+// data.
+func (r *replacement) checkRoomForCopies(source int, bytes uint64) error {
+	for i := range r.hosts {
+		switch {
+		case i == source || r.hasRoom(i, bytes):
+		case len(r.db.Promoted) > 0 && !r.req.Force:
+			return r.refuse("%s: make room, or force the %s", r.lackOfRoom(i, bytes), r.req.Action)
+		default:
+			r.note("%s, so it cannot be a standby until you make room", r.lackOfRoom(i, bytes))
+		}
+	}
+	return nil
 }
 
 func (r *replacement) upgrade() error {
@@ -94,60 +139,6 @@ func (r *replacement) upgrade() error {
 	return r.order(host, rule.Replacement{Major: r.req.Major})
 }
 
-func (r *replacement) undo() error {
-	before := r.record.Before
-	if before == nil {
-		return r.refuse("it has no data that a restore or an upgrade has replaced")
-	}
-	if ready, err := r.askInstances(); !ready {
-		return err
-	}
-	list, err := r.candidates(before.Primary.Node)
-	if err != nil {
-		return err
-	}
-	at := slices.IndexFunc(list, func(i int) bool { return r.facts[i].Kept != nil })
-	if at < 0 {
-		return r.refuse("no node that could take its primary role has a complete directory of the replaced data; its last primary was on %s",
-			strings.ToUpper(before.Primary.Node))
-	}
-	host := list[at]
-	r.answer.Detail = fmt.Sprintf("%s returns to %s, of PostgreSQL %d", r.hosts[host].Name, r.facts[host].Kept[0], before.Major)
-	return r.order(host, rule.Replacement{})
-}
-
-// discard first forgets the way back, so that no undo can name a directory that is being deleted.
-func (r *replacement) discard() error {
-	if r.record.AwaitsFirstPromotion() || len(r.db.Promoted) == 0 && !r.req.Force {
-		return r.refuse("it has no primary, so a kept directory may have its only data")
-	}
-	if r.record.Before != nil && !r.onlyChecks() {
-		err := r.change(func(tx *registry.Tx, c *clonestore.Clone, now rule.Record) error {
-			return c.SetRecord(tx, now.WithoutWayBack().Encode())
-		})
-		if err != nil {
-			return err
-		}
-	}
-	if ready, err := r.askInstances(); !ready {
-		return err
-	}
-	var kept []string
-	for i, h := range r.hosts {
-		if h.instance == "" {
-			r.note("the instance on %s does not run, so it keeps its directories", h.Name)
-		}
-		for _, path := range r.facts[i].Kept {
-			kept = append(kept, h.Name+":"+path)
-		}
-	}
-	r.answer.Detail = "no running instance has a kept directory"
-	if kept != nil {
-		r.answer.Detail = "the kept directories are " + strings.Join(kept, ", ")
-	}
-	return nil
-}
-
 // recreate lets a database begin again. It overwrites nothing: the first instance is made only once
 // all report that they are empty.
 func (r *replacement) recreate() error {
@@ -161,8 +152,8 @@ func (r *replacement) recreate() error {
 		return err
 	}
 	r.answer.Detail = "it begins as at its creation"
-	if r.onlyChecks() {
-		return nil
+	if err := r.agree(); err != nil || r.onlyChecks() {
+		return err
 	}
 	err := r.change(func(tx *registry.Tx, c *clonestore.Clone, _ rule.Record) error { return c.ForgetData(tx) })
 	if err != nil {

@@ -78,3 +78,48 @@ func TestRestoreInPlaceIsOrderedOnce(t *testing.T) {
 	_, err = s.ReadReplacement(postgres.ReplaceRequest{Name: "shop", Token: "d"})
 	wantRefusal(t, err, "has lost the outcome")
 }
+
+// An undo that was shown as a cancellation must not become a return to earlier data.
+func TestConsentCoversWhatWasShown(t *testing.T) {
+	t.Parallel()
+	s, _ := newDatabaseCluster(t)
+	createShop(t, s)
+	store := func(r rule.Record) {
+		succeed(t, s.Update(func(tx *registry.Tx) error {
+			c, _, err := databaseRecord(tx, "shop")
+			return errors.Join(err, c.SetRecord(tx, r.Encode()))
+		}))
+	}
+	first := rule.Record{System: "1", Major: 15, Epoch: "0123456789", Term: 1, Primary: rule.Member{Node: "node1", ID: "a"}}
+	made := rule.Data{Member: rule.Member{Node: "node1", ID: "b"}, System: "1", Major: 15, Epoch: "e1", Since: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)}
+	restored := first.Ordered(rule.Replacement{ID: "r", Action: postgres.RestoreInPlace}).Replaced(made, nil, "")
+	upgrading := restored.Ordered(rule.Replacement{ID: "u", Action: postgres.Upgrade, Node: "node1"})
+	store(upgrading)
+
+	undo := postgres.ReplaceRequest{Name: "shop", Token: "a", Action: postgres.Undo, Check: true}
+	shown, err := s.ReplaceDatabase(undo)
+	if err != nil || shown.Action != postgres.Cancel || shown.Basis == "" {
+		t.Fatalf("the check gives %+v: %v", shown, err)
+	}
+	node, err := s.Open(schema.ClassNode, "NODE1", LevelAll)
+	succeed(t, err)
+	wantRefusal(t, s.PauseNode(node), "carries out the upgrade")
+
+	failed := upgrading.Abandoned("a view is in the way")
+	store(failed)
+	undo.Check = false
+	_, err = s.ReplaceDatabase(undo)
+	wantRefusal(t, err, "to return to the data from before the restore of 2020-01-01 00:00:00 UTC, name the state 01234567")
+	_, err = s.ReplaceDatabase(postgres.ReplaceRequest{Name: "shop", Token: "b", Action: postgres.Cancel})
+	wantRefusal(t, err, "its last upgrade has failed")
+
+	store(failed.Ordered(rule.Replacement{ID: "other", Action: postgres.RestoreInPlace, Node: "node1"}))
+	undo.Basis = shown.Basis
+	_, err = s.ReplaceDatabase(undo)
+	wantRefusal(t, err, "has changed since the question")
+	store(upgrading)
+	_, err = s.ReplaceDatabase(undo)
+	if _, record := shopRecord(t, s); err != nil || record.Replacement != nil || record.Epoch != "e1" {
+		t.Errorf("the cancellation leaves %s: %v", record.Encode(), err)
+	}
+}

@@ -124,7 +124,7 @@ func (b *backupScope) checkSource() error {
 		return err
 	}
 	for i, a := range answers {
-		if _, err = postgres.ChooseBackup(a.Backups, b.config.Time, time.Now()); err != nil {
+		if _, err = postgres.ChooseBackup(a.Backups, b.config.Target, time.Now()); err != nil {
 			return refusef(win32.ErrInvalidParameter, "%s cannot restore from %s: %v", b.hosts[i].Name, b.config.Source.Location, err)
 		}
 	}

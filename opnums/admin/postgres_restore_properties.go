@@ -154,6 +154,9 @@ func (h *heritage) takeSchedule(p postgres.SavedProperties) {
 			h.defaults = append(h.defaults, textProperty(s.name, schedule.Text()))
 		}
 	}
+	if age, invalid := postgres.ParseKeepTime(p.BackupKeepTime); invalid == nil && age != 0 {
+		h.defaults = append(h.defaults, textProperty(postgres.PropBackupKeepTime, p.BackupKeepTime))
+	}
 	if keep := min(p.BackupKeep, postgres.MaxBackupKeep); keep != 0 && keep != postgres.DefaultBackupKeep {
 		h.defaults = append(h.defaults, privateProperty(postgres.PropBackupKeep, proplist.SyntaxDWord, registry.EncodeDWord(keep)))
 	}
@@ -166,6 +169,7 @@ func (v databaseValues) savedProperties() postgres.SavedProperties {
 		Durability: v.text(postgres.PropDurability), TLS: v.text(postgres.PropTLS), TLSNames: v.list(postgres.PropTLSNames),
 		BackupSchedule: v.text(postgres.PropBackupSchedule), BackupFullSchedule: v.text(postgres.PropBackupFullSchedule),
 		BackupVerifySchedule: v.text(postgres.PropBackupVerifySchedule), BackupKeep: v.number(postgres.PropBackupKeep),
+		BackupKeepTime: v.text(postgres.PropBackupKeepTime),
 	}
 }
 

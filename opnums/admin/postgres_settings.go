@@ -27,7 +27,8 @@ const minTLSSecret = 20
 var sharedProperties = slices.Concat(repositoryProperties(postgres.ForBackup), repositoryProperties(postgres.ForRestore), []string{
 	postgres.PropAccessRules, postgres.PropTLS, postgres.PropTLSNames, postgres.PropTLSSecret,
 	postgres.PropDatabase, postgres.PropOwner, postgres.PropOwnerPassword,
-	postgres.PropBackupSchedule, postgres.PropBackupFullSchedule, postgres.PropBackupKeep, postgres.PropRestoreTime,
+	postgres.PropBackupSchedule, postgres.PropBackupFullSchedule, postgres.PropBackupKeep, postgres.PropBackupKeepTime,
+	postgres.PropRestoreTime,
 }, routineProperties)
 
 // routineProperties are the shared properties that need registry.RoutineVersion.

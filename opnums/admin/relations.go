@@ -308,15 +308,18 @@ func (s *Session) mayLead(tx *registry.Tx, role, to *entry) error {
 }
 
 // notNeeded refuses to delete a clone that a group or a clone needs, or whose roles have followers.
-func (s *Session) notNeeded(tx *registry.Tx, c *clonestore.Clone, roles []*entry) error {
+// The groups in doomed are deleted with it.
+func (s *Session) notNeeded(tx *registry.Tx, c *clonestore.Clone, roles []*entry, doomed ...*entry) error {
 	all, unlisted := clonestore.List(tx)
 	groups, err := s.catalog(tx, schema.ClassGroup)
 	if err = cmp.Or(unlisted, err); err != nil {
 		return err
 	}
 	const needed = "%s %q needs clone %q: remove that relation first"
-	if g, needs := groups.follow(roleClone, c.Name); needs {
-		return refusef(win32.ErrDirNotEmpty, needed, bulk.ClassGroup, g.name, c.Name)
+	for g := range groups.linked(roleClone, c.Name) {
+		if !hasEntry(doomed, g) {
+			return refusef(win32.ErrDirNotEmpty, needed, bulk.ClassGroup, g.name, c.Name)
+		}
 	}
 	for _, other := range all {
 		if other.Key != c.Key && contains(other.NeedsClones, c.Name) {

@@ -106,7 +106,7 @@ func (s *Session) removeIfStopped(req removal.Request) (*remover, error) {
 // stop asks the engine to stop the objects, and no other resource of their groups.
 func (r *remover) stop() error {
 	sharesGroup := slices.ContainsFunc(r.resources, func(m member) bool { return r.others(m.group) != nil })
-	if r.clone != nil && !sharesGroup {
+	if r.clone != nil && !sharesGroup && len(r.groups) <= 1 { // a second group is no part of the clone
 		return r.ChangeClone(clones.Change{Verb: clones.TakeOffline, Name: r.clone.Name})
 	}
 	for _, m := range r.resources {
@@ -124,8 +124,8 @@ func (r *remover) stop() error {
 
 // delete writes the removal. It reads no catalog after its first step, because writes outdate them.
 func (r *remover) delete(tx *registry.Tx) error {
-	if r.group != nil {
-		if err := r.forgetGroup(tx, r.group.id); err != nil {
+	for _, g := range r.groups {
+		if err := r.forgetGroup(tx, g.id); err != nil {
 			return err
 		}
 	}
@@ -137,8 +137,8 @@ func (r *remover) delete(tx *registry.Tx) error {
 			return err
 		}
 	}
-	if r.group != nil {
-		if err := r.dropObject(tx, schema.ClassGroup, r.group); err != nil {
+	for _, g := range r.groups {
+		if err := r.dropObject(tx, schema.ClassGroup, g); err != nil {
 			return err
 		}
 	}

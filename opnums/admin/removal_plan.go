@@ -11,6 +11,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/postgres"
 	"clusd/internal/api/removal"
 	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/clonestore"
@@ -28,7 +29,7 @@ type remover struct {
 	clone     *clonestore.Clone
 	instances []member
 	resources []member // the others, with dependents before their providers
-	group     *entry   // it is deleted too
+	groups    []*entry // they are deleted too
 }
 
 // prepare chooses the objects, and refuses a removal that would harm any other.
@@ -57,8 +58,8 @@ func (r *remover) prepare(tx *registry.Tx, req removal.Request) (err error) {
 			return refusef(win32.ErrInvalidState, "%s %q has changed, and resource %q would be deleted too: check that, and try again", req.Kind, r.plan.Name, m.name)
 		}
 	}
-	if r.group != nil {
-		if err = r.notFollowed(tx, r.group.id, r.group.name); err != nil {
+	for _, g := range r.groups {
+		if err = r.notFollowed(tx, g.id, g.name); err != nil {
 			return err
 		}
 	}
@@ -96,13 +97,13 @@ func (r *remover) check(tx *registry.Tx, m member, kind removal.Kind) error {
 
 // describe completes the plan.
 func (r *remover) describe() {
-	if r.group != nil {
-		r.plan.Groups = append(r.plan.Groups, r.group.name)
+	for _, g := range r.groups {
+		r.plan.Groups = append(r.plan.Groups, g.name)
 	}
 	var staying []*entry
 	for _, m := range r.resources {
 		r.plan.Resources = append(r.plan.Resources, m.name)
-		if r.group == nil || m.group.id != r.group.id {
+		if !hasEntry(r.groups, m.group) {
 			staying = append(staying, m.group)
 		}
 	}
@@ -165,7 +166,7 @@ func (r *remover) chooseClone(tx *registry.Tx, c *clonestore.Clone) error {
 		return err
 	}
 	roles := byClone[registry.FoldName(c.Name)]
-	if err = r.notNeeded(tx, c, roles); err != nil {
+	if err = r.notNeeded(tx, c, roles, r.groups...); err != nil {
 		return err
 	}
 	if err = (&cloneEdit{Session: r.Session}).setUnused(tx, c); err != nil {
@@ -202,7 +203,7 @@ func (r *remover) chooseRole(tx *registry.Tx, e *entry) error {
 	}
 	r.resources = append(r.resources, role)
 	if registry.SameName(role.group.name, clones.RoleName(r.clone.Name)) && r.others(role.group) == nil {
-		r.group = role.group
+		r.groups = append(r.groups, role.group)
 	}
 	return nil
 }
@@ -231,7 +232,30 @@ func (r *remover) chooseDatabase(tx *registry.Tx, name string) error {
 	if err = clones.RequireDatabase(c.Name, c.Type); err != nil {
 		return err
 	}
+	if err = r.chooseReaders(tx, c.Name); err != nil {
+		return err
+	}
 	return r.chooseClone(tx, c)
+}
+
+// chooseReaders chooses the group with the address for readers, unless it has other resources.
+func (r *remover) chooseReaders(tx *registry.Tx, clone string) error {
+	g, err := r.lookup(tx, schema.ClassGroup, postgres.ReadersName(clone))
+	if errors.Is(err, win32.ErrGroupNotFound) {
+		return nil
+	}
+	if err != nil || len(g.members) != 1 || !contains(g.clones, clone) {
+		return err
+	}
+	members, err := r.membersByID(tx, g.members...)
+	if len(members) == 1 && (databaseRules{}).createdWith(g.name, members[0].entry) {
+		r.resources, r.groups = append(r.resources, members[0]), append(r.groups, g)
+	}
+	return err
+}
+
+func hasEntry(list []*entry, e *entry) bool {
+	return slices.ContainsFunc(list, func(other *entry) bool { return other.id == e.id })
 }
 
 // chooseDisk chooses a replicated disk, or else a Physical Disk.

@@ -62,6 +62,8 @@ var (
 	ReplaceDatabase     = JSON[postgres.ReplaceRequest, postgres.ReplaceAnswer]{Code: 0x07600822, Access: All}
 	ReadReplacement     = JSON[postgres.ReplaceRequest, postgres.ReplaceAnswer]{Code: 0x07200825, Access: AllUnaudited}
 	TestDatabaseRestore = JSON[postgres.RestoreTest, postgres.RestoreTestAnswer]{Code: 0x0760082a, Access: All}
+	ReadDatabaseHistory = JSON[string, postgres.History]{Code: 0x0720082d, Access: Read}    // takes the name of the clone
+	AddDatabaseReaders  = JSON[postgres.ReadersRequest, int]{Code: 0x07600832, Access: All} // returns 1
 
 	ListReceivers  = JSON[None, []alert.Summary]{Code: 0x07200a01, Access: AllUnaudited}
 	SetReceiver    = JSON[alert.Request, int]{Code: 0x07600a06, Access: All} // returns 1 or alert.FormatStored

@@ -247,7 +247,7 @@ func (a *assessment) databaseDoubt(node string, known []Casualty) string {
 
 // couldServe reports whether a standby could be promoted, and would then serve all clients.
 func couldServe(r *postgres.Report) bool {
-	unfit := []postgres.FindingKind{postgres.NoCommits, postgres.DataDamaged, postgres.MissingOnNode}
+	unfit := []postgres.FindingKind{postgres.NoCommits, postgres.DataDamaged, postgres.MissingOnNode, postgres.CollationChanged}
 	return r.Synchronous && r.State != postgres.Broken &&
 		!slices.ContainsFunc(r.Findings, func(f postgres.Finding) bool { return slices.Contains(unfit, f.Kind) })
 }

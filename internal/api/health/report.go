@@ -240,6 +240,7 @@ var kinds = map[Kind]struct {
 	Kind(postgres.WALRetained): {Warning, false}, Kind(postgres.MissingOnNode): {Warning, false}, Kind(postgres.CommitsMissing): {Critical, false},
 	Kind(postgres.SettingRefused): {Warning, false}, Kind(postgres.SettingsDiffer): {Warning, false},
 	Kind(postgres.ApplicationMissing): {Warning, false}, Kind(postgres.ArchiveSlow): {Warning, false}, Kind(postgres.DiskFull): {Warning, false},
+	Kind(postgres.EarlierData): {Warning, false}, Kind(postgres.CollationChanged): {Warning, false}, Kind(postgres.SubscriptionOff): {Note, false},
 	Kind(postgres.NeedsRestore): {Critical, false}, Kind(postgres.SlotLost): {Warning, false}, Kind(postgres.CatalogLocked): {Warning, false},
 }
 

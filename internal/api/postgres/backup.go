@@ -66,6 +66,7 @@ type Backup struct {
 	StoredBytes uint64    `json:"storedBytes"`       // that it adds to the repository
 	Damaged     bool      `json:"damaged,omitempty"` // it has pages with wrong checksums
 	FirstWAL    string    `json:"firstWal"`
+	EndLSN      LSN       `json:"endLsn,omitempty"` // the earliest position at which a restore from it can stop
 
 	// The following fields have the results of the primary's last checks.
 

@@ -15,8 +15,9 @@ const (
 	PropBackupFullSchedule   = "BackupFullSchedule"         // when a scheduled backup is a full one
 	PropBackupVerifySchedule = "BackupVerifySchedule"       // when the repository is verified, or VerifyOff
 	PropBackupKeep           = "BackupKeep"                 // DWORD: the number of full backups that are kept
+	PropBackupKeepTime       = "BackupKeepTime"             // how far back a restore must reach; see ParseKeepTime
 	PropRestoreRepository    = ForRestore + FieldRepository // has no effect once the database exists
-	PropRestoreTime          = "RestoreTime"                // see ParseRestoreTime
+	PropRestoreTime          = "RestoreTime"                // see ParseRestoreTarget
 )
 
 // Defaults and limits of those properties.
@@ -54,14 +55,36 @@ func ParseSchedule(text string) (Schedule, error) {
 		s.at = s.at.Add(clock.Sub(clock.Truncate(day)))
 		return s, nil
 	}
-	every, _ := time.ParseDuration(rest) // 0 is refused below
-	if days, err := strconv.ParseUint(strings.TrimSuffix(rest, "d"), 10, 16); err == nil && strings.HasSuffix(rest, "d") {
-		every = time.Duration(days) * day
-	}
+	every := parseInterval(rest)
 	if len(words) != 1 || every < time.Second || every > 365*day {
 		return Schedule{}, fmt.Errorf(`%q is not a schedule: give an interval from 1s to 365d, or a time in UTC such as 02:30 or "Sun 02:30"`, text)
 	}
 	return Schedule{Every: every}, nil
+}
+
+// parseInterval parses a text such as 6h or 7d. It returns 0 for other texts.
+func parseInterval(text string) time.Duration {
+	if days, err := strconv.ParseUint(strings.TrimSuffix(text, "d"), 10, 16); err == nil && strings.HasSuffix(text, "d") {
+		return time.Duration(days) * day
+	}
+	interval, _ := time.ParseDuration(text) // it is 0 after an error
+	return interval
+}
+
+// KeepTimeOff is the value of PropBackupKeepTime with which only PropBackupKeep counts, as with "".
+const KeepTimeOff = "off"
+
+// ParseKeepTime parses a time such as 30d.
+func ParseKeepTime(text string) (time.Duration, error) {
+	const longest = 36500 * day
+	plain := strings.ToLower(strings.TrimSpace(text))
+	if plain == "" || plain == KeepTimeOff {
+		return 0, nil
+	}
+	if keep := parseInterval(plain); keep >= time.Second && keep <= longest {
+		return keep, nil
+	}
+	return 0, fmt.Errorf("%q is not a time from 1s to 36500d, such as 30d, or %s", text, KeepTimeOff)
 }
 
 // Next returns when the backup is due that follows one which began at last.
@@ -92,9 +115,10 @@ func ParseRestoreTime(text string) (time.Time, error) {
 type BackupConfig struct {
 	Repository     Repository
 	Schedule, Full Schedule
-	Verify         Schedule   // zero for VerifyOff
-	Source         Repository // of a restore
-	Time           time.Time  // of a restore
+	Verify         Schedule      // zero for VerifyOff
+	Source         Repository    // of a restore
+	Target         RestoreTarget // likewise
+	KeepTime       time.Duration // 0 if only the number of backups counts
 }
 
 // ParseBackupConfig checks those properties, and their combination.
@@ -116,11 +140,14 @@ func ParseBackupConfig(property func(name string) string) (c BackupConfig, err e
 			return c, fmt.Errorf("property %s: %w, or %s", PropBackupVerifySchedule, err, VerifyOff)
 		}
 	}
-	if c.Time, err = ParseRestoreTime(property(PropRestoreTime)); err != nil {
+	if c.KeepTime, err = ParseKeepTime(property(PropBackupKeepTime)); err != nil {
+		return c, fmt.Errorf("property %s: %w", PropBackupKeepTime, err)
+	}
+	if c.Target, err = ParseRestoreTarget(property(PropRestoreTime)); err != nil {
 		return c, fmt.Errorf("property %s: %w", PropRestoreTime, err)
 	}
 	switch restores := c.Source.Location != ""; {
-	case !restores && !c.Time.IsZero():
+	case !restores && !c.Target.IsEnd():
 		err = fmt.Errorf("property %s needs %s", PropRestoreTime, PropRestoreRepository)
 	case restores && property(PropAdopt) != "":
 		err = fmt.Errorf("the properties %s and %s exclude each other", PropAdopt, PropRestoreRepository)

@@ -63,7 +63,7 @@ func TestChooseBackup(t *testing.T) {
 	at := func(hours int) time.Time { return aThursday.Add(time.Duration(hours) * time.Hour) }
 	list := []Backup{{Label: "a", Ended: at(1)}, {Label: "b", Ended: at(3)}}
 	for target, want := range map[time.Time]string{{}: "b", at(0): "", at(1): "a", at(2): "a", at(4): "b", at(6): ""} {
-		if got, err := ChooseBackup(list, target, at(5)); got.Label != want || (err != nil) != (want == "") {
+		if got, err := ChooseBackup(list, RestoreTarget{Time: target}, at(5)); got.Label != want || (err != nil) != (want == "") {
 			t.Errorf("%v: got %q, %v; want %q", target, got.Label, err, want)
 		}
 	}

@@ -62,7 +62,7 @@ type CreateOptions struct {
 type Restore struct {
 	From       string     `json:"from,omitempty"` // the clone whose repository and settings are taken
 	Repository Repository `json:"repository,omitzero"`
-	Time       string     `json:"time,omitempty"` // see ParseRestoreTime
+	Time       string     `json:"time,omitempty"` // see ParseRestoreTarget
 }
 
 // Has reports whether Properties has one of some names.

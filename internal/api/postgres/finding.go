@@ -32,4 +32,6 @@ const (
 	Unsupported        FindingKind = "unsupported-feature" // it would not survive a failover
 	MissingOnNode      FindingKind = "missing-on-node"     // a locale or a library of the database
 	DataDamaged        FindingKind = "data-damaged"
+	CollationChanged   FindingKind = "collation-changed" // the node's library sorts otherwise than the indexes
+	SubscriptionOff    FindingKind = "subscription-disabled"
 )

@@ -34,6 +34,7 @@ type BackupPolicy struct {
 	FullSchedule   string     `json:"fullSchedule,omitempty"`
 	VerifySchedule string     `json:"verifySchedule,omitempty"`
 	Keep           uint32     `json:"keep,omitempty"`
+	KeepTime       string     `json:"keepTime,omitempty"`
 
 	Force bool `json:"force,omitempty"` // the proof may leave out the nodes that are down
 	Off   bool `json:"off,omitempty"`   // the clone forgets its repository and the secrets
@@ -46,6 +47,7 @@ type BackupList struct {
 	FullSchedule   string   `json:"fullSchedule,omitempty"`
 	VerifySchedule string   `json:"verifySchedule,omitempty"`
 	Keep           uint32   `json:"keep,omitempty"`
+	KeepTime       string   `json:"keepTime,omitempty"`
 	Backups        []Backup `json:"backups"` // the oldest first
 }
 

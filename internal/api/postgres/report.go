@@ -40,6 +40,7 @@ type Report struct {
 	LagBytes       uint64 `json:"lagBytes,omitempty"`
 	PendingRestart bool   `json:"pendingRestart,omitempty"` // a changed setting waits for a restart
 	Kept           string `json:"kept,omitempty"`           // a directory with data that may exist nowhere else
+	Earlier        bool   `json:"earlier,omitempty"`        // it is Empty, but has a directory with earlier data
 	Run            string `json:"run,omitempty"`            // differs for each start of the server
 
 	Authority string `json:"authority,omitempty"` // the certificate that signs the server's, as PEM

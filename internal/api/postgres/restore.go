@@ -20,9 +20,18 @@ type RestorePlan struct {
 
 const dataReplaced = "a forced promotion, a restore or an upgrade has replaced the data"
 
-// PlanRestore plans a restore to a time. The zero time is the end of the archive. list has the oldest
-// backup first. newest is the stanza of the newest epoch, or "" if that is unknown.
-func PlanRestore(list []Backup, newest string, target, now time.Time) (RestorePlan, error) {
+// PlanRestore plans a restore. list has the oldest backup first. newest is the stanza of the newest
+// epoch, or "" if that is unknown.
+func PlanRestore(list []Backup, newest string, target RestoreTarget, now time.Time) (_ RestorePlan, err error) {
+	if target.LSN != 0 && len(list) > 0 {
+		if list, err = backupsBefore(list, newest, target.LSN); err != nil {
+			return RestorePlan{}, err
+		}
+	}
+	return planByTime(list, newest, target.Time, now)
+}
+
+func planByTime(list []Backup, newest string, target, now time.Time) (RestorePlan, error) {
 	switch {
 	case len(list) == 0:
 		return RestorePlan{}, errors.New("the repository has no backup")
@@ -39,7 +48,7 @@ func PlanRestore(list []Backup, newest string, target, now time.Time) (RestorePl
 		return target.Before(b.Ended)
 	})
 	if len(usable) == 0 {
-		return RestorePlan{}, fmt.Errorf("there is no backup since %s: take one, or give the time %s or a later one before that event",
+		return RestorePlan{}, fmt.Errorf("there is no backup since %s: take one, name an earlier state, or give the time %s or a later one before that event",
 			dataReplaced, list[len(list)-1].Ended.Format(time.RFC3339))
 	}
 	last := usable[len(usable)-1]
@@ -61,8 +70,8 @@ func PlanRestore(list []Backup, newest string, target, now time.Time) (RestorePl
 	return plan, nil
 }
 
-// ChooseBackup returns the backup with which a restore to a time begins; see PlanRestore.
-func ChooseBackup(list []Backup, target, now time.Time) (Backup, error) {
+// ChooseBackup returns the backup with which a restore begins; see PlanRestore.
+func ChooseBackup(list []Backup, target RestoreTarget, now time.Time) (Backup, error) {
 	plan, err := PlanRestore(list, "", target, now)
 	if err != nil {
 		return Backup{}, err
@@ -75,7 +84,7 @@ func ChooseBackup(list []Backup, target, now time.Time) (Backup, error) {
 type RestoreTest struct {
 	Name  string `json:"name"`           // of the clone
 	Token string `json:"token"`          // 1 to 64 letters and digits, new for each test
-	Time  string `json:"time,omitempty"` // see ParseRestoreTime
+	Time  string `json:"time,omitempty"` // see ParseRestoreTarget
 	Node  string `json:"node,omitempty"` // by default a standby; repeat the call with that of the answer
 
 	// The server sets these for the instance. Without Begin, the instance only answers for a test
@@ -86,12 +95,12 @@ type RestoreTest struct {
 
 var testToken = regexp.MustCompile(`^[A-Za-z0-9]{1,64}$`)
 
-// Target checks the request, and returns its time.
-func (t RestoreTest) Target() (time.Time, error) {
+// Target checks the request, and returns its target.
+func (t RestoreTest) Target() (RestoreTarget, error) {
 	if !testToken.MatchString(t.Token) {
-		return time.Time{}, errors.New("the token must have 1 to 64 letters and digits")
+		return RestoreTarget{}, errors.New("the token must have 1 to 64 letters and digits")
 	}
-	return ParseRestoreTime(t.Time)
+	return ParseRestoreTarget(t.Time)
 }
 
 // RestoreTestAnswer is the state or the result of a RestoreTest.

@@ -37,6 +37,7 @@ type SavedProperties struct {
 	BackupFullSchedule   string `json:"backupFullSchedule,omitempty"`
 	BackupVerifySchedule string `json:"backupVerifySchedule,omitempty"`
 	BackupKeep           uint32 `json:"backupKeep,omitempty"`
+	BackupKeepTime       string `json:"backupKeepTime,omitempty"`
 
 	Omitted []string `json:"omitted,omitempty"` // the names of the parameters that are left out
 	Secrets []string `json:"secrets,omitempty"` // the names of the secrets that the clone has

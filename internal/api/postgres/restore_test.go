@@ -29,7 +29,7 @@ func TestPlanRestore(t *testing.T) {
 		{newest: "newer", text: "give the time 2030-01-01T09:00:00Z"},
 		{newest: "newer", target: at(9), labels: "ced", text: "no backup has followed"},
 	} {
-		plan, err := PlanRestore(list, c.newest, c.target, at(10))
+		plan, err := PlanRestore(list, c.newest, RestoreTarget{Time: c.target}, at(10))
 		labels, text := "", plan.Successor
 		for _, b := range plan.Backups {
 			labels += b.Label

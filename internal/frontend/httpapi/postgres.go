@@ -16,7 +16,9 @@ func databaseRoutes() []route {
 		creates("POST /postgresql", "createPostgreSQL", createPostgreSQL).rehearsable(),
 		cloneItem.changes("POST /postgresql/{id}/restart", "restartPostgreSQL", restartPostgreSQL).waiting(),
 		cloneItem.changes("PATCH /postgresql/{id}/settings", "changeDatabaseSettings", changeDatabaseSettings).withBody().waiting(),
+		cloneItem.changes("POST /postgresql/{id}/readers", "addDatabaseReaders", addDatabaseReaders).withBody(),
 		reads("GET /postgresql/{id}/certificate", "getDatabaseCertificate", getDatabaseCertificate),
+		reads("GET /postgresql/{id}/history", "getDatabaseHistory", getDatabaseHistory),
 		reads("GET /postgresql/{id}/backups", "listDatabaseBackups", listDatabaseBackups),
 		cloneItem.changes("PATCH /postgresql/{id}/backups", "setDatabaseBackups", setDatabaseBackups).withBody().withQuery("force"),
 		cloneItem.changes("POST /postgresql/{id}/backups/off", "stopDatabaseBackups", stopDatabaseBackups),
@@ -90,6 +92,14 @@ func changeDatabaseSettings(c *call) (any, error) {
 	return c.await(pending, func() (admin.Progress, error) { return c.ObserveSettings(change.Name) })
 }
 
+func addDatabaseReaders(c *call) (any, error) {
+	var in struct{ Address string }
+	if err := c.decode(&in); err != nil {
+		return nil, err
+	}
+	return done, c.AddDatabaseReaders(postgres.ReadersRequest{Name: c.pathName(), Address: in.Address})
+}
+
 func getDatabaseCertificate(c *call) (any, error) {
 	db, err := c.FindClone(c.pathName())
 	if err != nil {
@@ -111,6 +121,7 @@ func setDatabaseBackups(c *call) (any, error) {
 		Repository                             postgres.Repository
 		Schedule, FullSchedule, VerifySchedule string
 		Keep                                   *uint32
+		KeepTime                               string
 	}
 	force, err := c.flag("force")
 	if err = cmp.Or(err, c.decode(&in)); err != nil {
@@ -118,7 +129,7 @@ func setDatabaseBackups(c *call) (any, error) {
 	}
 	p := postgres.BackupPolicy{
 		Name: c.pathName(), Repository: in.Repository, Force: force,
-		Schedule: in.Schedule, FullSchedule: in.FullSchedule, VerifySchedule: in.VerifySchedule,
+		Schedule: in.Schedule, FullSchedule: in.FullSchedule, VerifySchedule: in.VerifySchedule, KeepTime: in.KeepTime,
 	}
 	if in.Keep != nil {
 		if p.Keep = *in.Keep; p.Keep == 0 {

@@ -22,6 +22,7 @@ func replaceRoutes() (list []route) {
 		{postgres.RestoreInPlace, "restoreDatabase"},
 		{postgres.Upgrade, "upgradeDatabase"},
 		{postgres.Undo, "undoDatabase"},
+		{postgres.Cancel, "cancelDatabaseReplacement"},
 		{postgres.Discard, "discardDatabaseDirectories"},
 		{postgres.Recreate, "recreateDatabase"},
 	} {
@@ -35,12 +36,14 @@ func replaceRoutes() (list []route) {
 type replaced struct {
 	Detail string   `json:"detail"`
 	Notes  []string `json:"notes,omitempty"`
+	Basis  string   `json:"basis,omitempty"`
 }
 
 // replaceDatabase always waits, because the checks may take several steps.
 func replaceDatabase(c *call, action postgres.ReplaceAction) (any, error) {
 	var in struct {
-		Time         string
+		Time, LSN    string
+		State, Basis string
 		Major        int
 		Force, Check bool
 	}
@@ -50,7 +53,14 @@ func replaceDatabase(c *call, action postgres.ReplaceAction) (any, error) {
 	if err := c.alwaysWait(); err != nil {
 		return nil, err
 	}
-	req := postgres.ReplaceRequest{Name: c.pathName(), Token: rand.Text(), Action: action, Time: in.Time, Major: in.Major, Force: in.Force, Check: in.Check}
+	target, err := postgres.TargetText(in.Time, in.LSN)
+	if err != nil {
+		return nil, invalid("%v", err)
+	}
+	req := postgres.ReplaceRequest{
+		Name: c.pathName(), Token: rand.Text(), Action: action, Time: target, State: in.State, Major: in.Major,
+		Force: in.Force, Check: in.Check, Basis: in.Basis,
+	}
 	answer, err := c.ReplaceDatabase(req)
 	if err != nil {
 		return nil, err
@@ -70,7 +80,9 @@ func replaceDatabase(c *call, action postgres.ReplaceAction) (any, error) {
 			}
 			answer = next
 		}
-		result.Detail = answer.Detail
+		if result.Detail = answer.Detail; in.Check {
+			result.Basis = answer.Basis
+		}
 		if answer.Notes != nil {
 			result.Notes = answer.Notes
 		}
@@ -90,14 +102,18 @@ func replaceDatabase(c *call, action postgres.ReplaceAction) (any, error) {
 
 // testDatabaseRestore always waits, because a test ends when nobody asks for it.
 func testDatabaseRestore(c *call) (any, error) {
-	var in struct{ Time, Node string }
+	var in struct{ Time, LSN, Node string }
 	if err := c.decode(&in); err != nil {
 		return nil, err
 	}
 	if err := c.alwaysWait(); err != nil {
 		return nil, err
 	}
-	req := postgres.RestoreTest{Name: c.pathName(), Token: rand.Text(), Time: in.Time, Node: in.Node}
+	target, err := postgres.TargetText(in.Time, in.LSN)
+	if err != nil {
+		return nil, invalid("%v", err)
+	}
+	req := postgres.RestoreTest{Name: c.pathName(), Token: rand.Text(), Time: target, Node: in.Node}
 	answer, err := c.TestDatabaseRestore(req)
 	if err != nil {
 		return nil, err
@@ -117,4 +133,11 @@ func testDatabaseRestore(c *call) (any, error) {
 		}
 		return p, nil
 	})
+}
+
+func getDatabaseHistory(c *call) (any, error) {
+	if err := c.leaveTurn(); err != nil {
+		return nil, err
+	}
+	return c.DatabaseHistory(c.pathName())
 }

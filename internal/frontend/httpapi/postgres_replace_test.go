@@ -38,6 +38,7 @@ func (u *user) carryOutOrders() {
 		case r.Replacement.Major == 19:
 			r = r.Abandoned("pg_upgrade has failed")
 		default:
+			data.Epoch += "+"
 			r = r.Replaced(data, nil, "after the "+string(r.Replacement.Action)).WithFloor(1)
 		}
 		return c.SetRecord(tx, r.Encode())

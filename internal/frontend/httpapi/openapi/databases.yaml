@@ -20,6 +20,23 @@ paths:
         "202": {$ref: '#/components/responses/Pending'}
         "204": {$ref: '#/components/responses/Valid'}
         default: {$ref: '#/components/responses/Error'}
+  /postgresql/{id}/readers:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: addDatabaseReaders
+      summary: Add an address for readers, which follows a current standby and else the primary
+      description: |
+        The address is in the group NAME-readers. The request does not wait until that is online.
+      parameters:
+        - {$ref: '#/components/parameters/ifMatch'}
+        - {$ref: '#/components/parameters/rehearse'}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReaders'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "204": {$ref: '#/components/responses/Valid'}
+        default: {$ref: '#/components/responses/Error'}
   /postgresql/{id}/certificate:
     parameters: [{$ref: '#/components/parameters/id'}]
     get:
@@ -148,6 +165,32 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReplaced'}}}
         default: {$ref: '#/components/responses/Error'}
+  /postgresql/{id}/cancel:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: cancelDatabaseReplacement
+      summary: Cancel a restore, an upgrade or an undo that is under way
+      description: |
+        The present data stays. The request always waits.
+      parameters:
+        - {$ref: '#/components/parameters/wait'}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReplacement'}}}
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReplaced'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /postgresql/{id}/history:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getDatabaseHistory
+      summary: List the states of a database, with their directories and backups
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseHistory'}}}
+        default: {$ref: '#/components/responses/Error'}
   /postgresql/{id}/discard:
     parameters: [{$ref: '#/components/parameters/id'}]
     post:
@@ -196,7 +239,7 @@ components:
           properties:
             from: {type: string, description: 'The original, whose nodes, settings and access rules are the defaults'}
             repository: {$ref: '#/components/schemas/DatabaseRepository'}
-            time: {type: string, description: A time with a zone. The default is the end of the archive.}
+            time: {type: string, description: 'A time with a zone, or an LSN. The default is the end of the archive.'}
     CreatedDatabase:
       properties:
         database: {type: string}
@@ -217,7 +260,13 @@ components:
           type: object
           description: Where its WAL ends. The instances compare that while the database has no primary.
           additionalProperties: true
+        earlier: {type: boolean, description: 'It is empty, but has a directory with earlier data'}
         authority: {type: string, description: The certificate in PEM that has signed that of the server}
+    DatabaseReaders:
+      type: object
+      required: [address]
+      properties:
+        address: {type: string, description: 'Such as 192.0.2.101/24'}
     DatabaseSettingsChange:
       type: object
       properties:
@@ -250,6 +299,7 @@ components:
         fullSchedule: {type: string, description: When a scheduled backup is a full one}
         verifySchedule: {type: string, description: 'When the backups are read back, or off'}
         keep: {type: integer, description: The number of full backups to keep}
+        keepTime: {type: string, description: 'How far back a restore must reach, such as 30d, or off'}
     DatabaseBackupRequest:
       type: object
       properties:
@@ -263,6 +313,7 @@ components:
         fullSchedule: {type: string}
         verifySchedule: {type: string}
         keep: {type: integer}
+        keepTime: {type: string}
         backups: {type: array, items: {$ref: '#/components/schemas/DatabaseBackup'}, description: The oldest first}
     DatabaseBackup:
       type: object
@@ -278,6 +329,7 @@ components:
         storedBytes: {type: integer, description: What it adds to the repository}
         damaged: {type: boolean, description: It has pages with wrong checksums}
         firstWal: {type: string}
+        endLsn: {type: integer, description: The earliest position at which a restore from it can stop}
         verified: {type: string, format: date-time, description: When its files were last read back}
         unusable: {type: string, description: Why it cannot be restored}
         missingWal: {type: string, description: The first later file of WAL that is missing or damaged}
@@ -285,6 +337,7 @@ components:
       type: object
       properties:
         time: {type: string, description: A time with a zone. The default is the end of the archive.}
+        lsn: {type: string, description: 'A position such as 0/16B3748, instead of a time'}
         node: {type: string, description: The default is a standby.}
     DatabaseRestoreTestResult:
       type: object
@@ -300,6 +353,9 @@ components:
       type: object
       properties:
         time: {type: string, description: 'For a restore, a time with a zone. The default is the end of the archive.'}
+        lsn: {type: string, description: 'For a restore, a position such as 0/16B3748 instead of a time'}
+        state: {type: string, description: 'For a restore or an undo, the ID of a state in the history'}
+        basis: {type: string, description: 'That of a check. The request is refused if the database has changed since.'}
         major: {type: integer, description: 'For an upgrade, the new version'}
         force: {type: boolean, description: As the flag --force of the command with the same name}
         check: {type: boolean, description: 'Make the checks, and change nothing'}
@@ -309,3 +365,34 @@ components:
       properties:
         detail: {type: string, description: 'What was done, or would be'}
         notes: {type: array, items: {type: string}}
+        basis: {type: string, description: 'In the answer to a check, a digest of what it has found'}
+    DatabaseHistory:
+      type: object
+      required: [states]
+      properties:
+        states: {type: array, items: {$ref: '#/components/schemas/DatabaseState'}, description: The oldest first}
+        notes: {type: array, items: {type: string}, description: What could not be read}
+    DatabaseState:
+      type: object
+      required: [id]
+      properties:
+        id: {type: string}
+        present: {type: boolean}
+        major: {type: integer, description: The version of PostgreSQL}
+        ended: {type: string, format: date-time}
+        endedBy: {type: string, description: 'restore, upgrade, undo or promotion'}
+        directories: {type: array, items: {$ref: '#/components/schemas/KeptDirectory'}}
+        backups: {type: integer, description: The number of its backups}
+        earliest: {type: string, format: date-time, description: The earliest time to which those can be restored}
+    KeptDirectory:
+      type: object
+      required: [node, path, state]
+      properties:
+        node: {type: string}
+        path: {type: string}
+        state: {type: string}
+        member: {type: string}
+        major: {type: integer}
+        written: {type: string, format: date-time, description: When a server last used it}
+        fault: {type: string, description: Why the database cannot return to it}
+        complete: {type: boolean, description: It is known to have every acknowledged commit of its state}

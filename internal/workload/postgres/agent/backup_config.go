@@ -15,7 +15,7 @@ var backupProperties = func() []types.Property {
 		{Name: postgres.PropBackupFullSchedule, Format: types.SZ, Default: postgres.DefaultBackupFullSchedule},
 		{Name: postgres.PropBackupVerifySchedule, Format: types.SZ, Default: postgres.DefaultBackupVerifySchedule},
 		{Name: postgres.PropBackupKeep, Format: types.DWORD, Default: uint32(postgres.DefaultBackupKeep), Min: 1, Max: postgres.MaxBackupKeep},
-		types.Text(postgres.PropRestoreTime),
+		types.Text(postgres.PropBackupKeepTime), types.Text(postgres.PropRestoreTime),
 	}
 	for _, field := range postgres.RepositoryFields {
 		for _, use := range []string{postgres.ForBackup, postgres.ForRestore} {
@@ -47,6 +47,9 @@ func (c *config) savedProperties() *postgres.SavedProperties {
 	}
 	if c.backup.Verify.Every != 0 {
 		p.BackupVerifySchedule = c.backup.Verify.Text()
+	}
+	if c.backup.KeepTime != 0 {
+		p.BackupKeepTime = postgres.Schedule{Every: c.backup.KeepTime}.Text()
 	}
 	if c.strict {
 		p.Durability = postgres.Strict

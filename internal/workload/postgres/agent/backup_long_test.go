@@ -9,11 +9,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/testkit/need"
+	"clusd/internal/workload/postgres/rule"
 )
 
 // Most of these tests are slow because pgBackRest repeats a failed read or write after 15 s.
@@ -139,6 +141,10 @@ func testEarlierStanzaExpires(t *testing.T) {
 	b.start()
 	b.awaitKinds("full full")
 	b.mustBackUp(true)
+	b.awaitKinds("full full+") // the first is of the earlier series
+	b.update(func() {
+		b.record = b.decode(b.record).WithoutWayBack(rule.Discard{Token: "a", At: time.Now()}).Encode()
+	})
 	b.awaitKinds("full+")
 	for _, dir := range []string{"archive", "backup"} {
 		b.wait(func() error {

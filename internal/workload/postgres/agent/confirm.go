@@ -9,7 +9,6 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgclient"
-	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
@@ -117,7 +116,7 @@ func (s *supervisor) readBarrier(ctx context.Context, names string, wasAlone, on
 	if err != nil {
 		return 0, err
 	}
-	return pgwal.ParseLSN(row[0]), nil
+	return postgres.ParseLSN(row[0]), nil
 }
 
 // lockingCommit is a commit that waits for a standby, and changes no row.

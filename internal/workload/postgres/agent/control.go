@@ -55,7 +55,7 @@ func (i *instance) Control(ctx context.Context, sent uint32, in []byte) ([]byte,
 	case control.TestPostgreSQLRestore:
 		return i.answerRestoreTest(in)
 	case control.CallPostgreSQLReplace:
-		return i.answerReplaceCall(in)
+		return i.answerReplaceCall(ctx, in)
 	case control.TryPostgreSQLSettings:
 		return i.answerSettingsTrial(ctx, in)
 	}

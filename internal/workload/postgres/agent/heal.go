@@ -168,7 +168,7 @@ func (s *supervisor) muteEnd(ctx context.Context, from *source) pgwal.Point {
 func missingStart(d pgdata.Directory, segment uint64) postgres.LSN {
 	label, _ := d.Read("backup_label") // without it, there is no such position
 	position, _, _ := strings.Cut(strings.TrimPrefix(label, "START WAL LOCATION: "), " ")
-	start := pgwal.ParseLSN(position)
+	start := postgres.ParseLSN(position)
 	names, err := d.Below(pgdata.WALLink).Names()
 	if err != nil || slices.ContainsFunc(names, func(name string) bool {
 		first, ok := pgwal.SegmentStart(name, segment)
@@ -209,10 +209,14 @@ func (s *supervisor) obtain(ctx context.Context, held holding) (statement, error
 		return statement{}, err
 	}
 	why := "its directory is incomplete"
-	if held == holdsNothing {
+	earlier := shelf{s.dir, s.config, s.decoded}.hasEarlierEpoch()
+	switch {
+	case held == holdsNothing:
 		why = "it has no data"
-	} else if s.dir.LacksWAL() {
+	case s.dir.LacksWAL():
 		why = "its WAL is gone"
+	case earlier:
+		why = "its directory has earlier data"
 	}
 	from, err := s.findSource(ctx)
 	if s.repair.noteSource(err); err == nil {
@@ -222,7 +226,11 @@ func (s *supervisor) obtain(ctx context.Context, held holding) (statement, error
 	if held != holdsNothing {
 		r.Detail = why + "; " + r.Detail
 	}
-	return s.object(r, "it has no data to serve, and the last primary was "+s.peer(s.record.Primary.Node).Name), nil
+	lack := "it has no data to serve"
+	if earlier {
+		lack = "it has only earlier data"
+	}
+	return s.object(r, lack+", and the last primary was "+s.peer(s.record.Primary.Node).Name), nil
 }
 
 func (s *supervisor) replace(ctx context.Context, from *source, why string) (statement, error) {

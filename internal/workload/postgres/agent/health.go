@@ -198,6 +198,7 @@ func (s *supervisor) declare(ctx context.Context, now *situation, f *fault) {
 	report.State, report.Detail = postgres.Broken, f.cause.Error()
 	values := map[string]*string{postgres.ReportAttribute(clone): new(report.Encode()), types.PreparedPrefix + clone: nil}
 	if f.final || !s.run.Granted() {
+		values[postgres.ReadersAttribute(clone)] = nil
 		values[types.ScorePrefix+clone], values[types.ObjectionPrefix+clone] = nil, &report.Detail
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTime)

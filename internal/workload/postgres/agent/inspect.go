@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -17,8 +18,8 @@ import (
 	"clusd/internal/workload/postgres/task"
 )
 
-// This file looks for what will cause trouble later. It connects to no database but postgres, so it
-// never holds up CREATE DATABASE or DROP DATABASE.
+// This file looks for what will cause trouble later. Its frequent queries use only the database
+// postgres, so they never hold up CREATE DATABASE or DROP DATABASE.
 
 const (
 	inspectionInterval = 5 * time.Second
@@ -49,6 +50,7 @@ func (s *supervisor) remark(kind postgres.FindingKind, r remarks) {
 // inspector is the state of the inspections.
 type inspector struct {
 	unlogged     unloggedScan
+	collations   collationWatch
 	lackingSlots []string
 	localesFound map[string]time.Time // when each was last loaded
 	failure      string               // of the last inspection
@@ -114,6 +116,8 @@ const inspectionQuery = `with slots as (
 		from pg_db_role_setting left join pg_roles r on r.oid = setrole left join pg_database d on d.oid = setdatabase, unnest(setconfig) c
 		where c ~* '^synchronous_commit=(?!(on|true|yes|1|remote_apply)$)' and rolname is distinct from '` + postgres.Role + `'
 	union select 'locale', unnest(array[datcollate::text, datctype::text]) from pg_database
+	union select 'disabled', quote_ident(subname) from pg_subscription where not subenabled
+	union select 'invalid', quote_ident(datname) from pg_database where datconnlimit = -2
 	union select oid::text, quote_ident(datname) from pg_database
 	order by 1, 2`
 
@@ -187,7 +191,12 @@ func (s *supervisor) inspectServer(ctx context.Context, in *inspector, now *situ
 	s.remark(postgres.WALRetained, retained)
 	s.remark(postgres.MissingOnNode, missing)
 	s.remark(postgres.Unsupported, s.unsupported(in, now, found))
-	return failed
+	var disabled remarks
+	if now.Primary {
+		disabled.add(found["disabled"], "the subscription %s is disabled", "after a restore or an undo, copy its tables again before you enable it")
+	}
+	s.remark(postgres.SubscriptionOff, disabled)
+	return cmp.Or(failed, s.inspectCollations(ctx, &in.collations, c, now))
 }
 
 // unsupported leaves what all nodes have in common to the primary.
@@ -208,6 +217,7 @@ func (s *supervisor) unsupported(in *inspector, now *situation, found map[string
 		advice = fmt.Sprintf("only PostgreSQL %d and later can synchronize slots", syncMajor)
 	}
 	r.add(found["lowered"], "synchronous_commit is lowered for %s, so a failover can lose commits", "reset synchronous_commit")
+	r.add(found["invalid"], "the database %s is invalid, because its DROP DATABASE has not ended", "drop it, or restore to an earlier time")
 	r.add(found["tablespace"], "the tablespace %s prevents copies to standbys", "empty and drop the tablespace")
 	r.add(unlogged, "every restart or failover empties the unlogged tables in %s", "run ALTER TABLE ... SET LOGGED")
 	r.add(found["logical"], "a failover loses the logical slot %s", advice)

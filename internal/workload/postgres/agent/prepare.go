@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"clusd/internal/api/postgres"
 	"clusd/internal/workload/candidacy"
-	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
@@ -216,7 +216,7 @@ func (m mover) restartpoint(ctx context.Context, peer types.PeerView, position s
 		if err != nil {
 			return err
 		}
-		if pgwal.ParseLSN(row[0]) >= pgwal.ParseLSN(position) {
+		if postgres.ParseLSN(row[0]) >= postgres.ParseLSN(position) {
 			break
 		}
 	}

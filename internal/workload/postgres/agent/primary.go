@@ -39,7 +39,8 @@ type leadership struct {
 	prompted     string    // the synchronous_standby_names that promptStandbys has last seen
 
 	preparation *preparation // nil unless a move is planned
-	slotsListed bool         // listSlots has succeeded
+	consumers   consumerWait
+	slotsListed bool // listSlots has succeeded
 
 	streams []stream
 	floored time.Time // when the floor was last raised
@@ -78,6 +79,9 @@ func (s *supervisor) lead(ctx context.Context) (statement, error) {
 	}
 	if !s.env.InMaintenance() && s.portBlocked(ctx) {
 		s.abstain(fmt.Sprintf("its port %d is blocked", s.config.port))
+	}
+	if s.awaitConsumers(ctx) && !s.voice.abstains() {
+		return statement{report: r, score: primaryScore}, nil
 	}
 	return s.offer(r, primaryScore), nil
 }
@@ -119,7 +123,7 @@ func (s *supervisor) raiseFloor(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		floor = pgwal.RecordEnd(pgwal.ParseLSN(row[0]))
+		floor = pgwal.RecordEnd(postgres.ParseLSN(row[0]))
 	}
 	if floor <= s.record.Floor {
 		return nil

@@ -99,7 +99,7 @@ func (s *supervisor) claim(ctx context.Context) error {
 		return objection(why)
 	}
 	s.log("an administrator has forced the promotion, although %v", err)
-	chosen := rule.Data{Member: s.self.Member, System: s.self.System, Major: s.programs.Major, Epoch: pgdata.NewID()}
+	chosen := rule.Data{Member: s.self.Member, System: s.self.System, Major: s.programs.Major, Since: recordTime(), Epoch: pgdata.NewID()}
 	if err = s.store(ctx, s.decoded.Forced(chosen)); err != nil {
 		return err
 	}
@@ -230,13 +230,18 @@ func (s *supervisor) beginTerm(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	began := pgwal.ParseLSN(row[0])
+	began := postgres.ParseLSN(row[0])
 	if began <= s.record.Floor {
 		return errors.New("the server has not replayed all of its WAL")
 	}
 	s.leader.began, s.voice.abstainUntil = began, time.Time{}
 	// The record that ends the recovery is flushed, and lies beyond the old floor.
-	err = errors.Join(s.dir.Write(standbyFile, ""), s.store(ctx, s.record.WithFloor(s.record.Floor+1)))
+	next := s.record.WithFloor(s.record.Floor + 1)
+	if next.Returned {
+		err = disableSubscriptions(ctx, s.local)
+		next.Returned = err != nil
+	}
+	err = errors.Join(err, s.dir.Write(standbyFile, ""), s.store(ctx, next))
 	return errors.Join(err, s.dir.Remove("promote"))
 }
 

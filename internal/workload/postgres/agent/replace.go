@@ -40,6 +40,9 @@ type newData struct {
 	detail   string
 }
 
+// recordTime returns the present time, as a record has it.
+func recordTime() time.Time { return time.Now().UTC().Truncate(time.Second) }
+
 // activity returns a clause such as "being restored".
 func activity(order *rule.Replacement) string {
 	switch order.Action { //nolint:exhaustive // the others order no replacement
@@ -112,6 +115,7 @@ func (s *supervisor) replaceData(ctx context.Context) (statement, error) {
 	defer s.wake()
 	ctx = s.lifetime
 	made, failure := s.makeData(ctx, order)
+	made.Since = recordTime()
 	s.self = pgdata.Marker{} // the next step identifies the directory again
 	if err := s.conclude(ctx, order, made, failure); err != nil {
 		return now, err
@@ -187,7 +191,7 @@ func (s *supervisor) makeData(ctx context.Context, order rule.Replacement) (newD
 	case postgres.Upgrade:
 		return s.upgrade(ctx, order)
 	case postgres.Undo:
-		return s.takeBack(ctx)
+		return shelf{s.dir, s.config, s.decoded}.takeBack(ctx, order)
 	}
 	return newData{}, fmt.Errorf("this version of clusd lacks the action %q", order.Action)
 }

@@ -3,9 +3,9 @@ package agent
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -93,32 +93,42 @@ func isClosed(done <-chan struct{}) bool {
 	}
 }
 
+const ownArchiveNote = "the new data names its WAL as the present data does, so it would overwrite or block your own archive: " +
+	"first point archive_command at a new one"
+
 // answerReplaceCall implements control.CallPostgreSQLReplace.
-func (i *instance) answerReplaceCall(in []byte) ([]byte, uint32) {
+func (i *instance) answerReplaceCall(ctx context.Context, in []byte) ([]byte, uint32) {
 	var req postgres.ReplaceRequest
 	if json.Unmarshal(in, &req) != nil {
 		return nil, statusBadParameter
 	}
 	facts := postgres.ReplaceFacts{Fault: "its instance is not online"}
 	if s := i.current(); s != nil {
-		facts = s.replaceFacts(req)
+		facts = s.replaceFacts(ctx, req)
+		facts.KnowsStates = true
+		facts.Room, _ = pgdata.NewDirectory(filepath.Dir(s.dir.Path()), s.dir.Owner()).Room() // 0 is unknown
+		if s.backups.HasOwnArchive() && req.Action != postgres.Discard && req.Action != postgres.ListKept {
+			facts.Notes = append(slices.Clip(facts.Notes), ownArchiveNote)
+		}
 	}
 	out, _ := json.Marshal(facts) //nolint:errchkjson // all fields can be encoded
 	return out, 0
 }
 
-func (s *supervisor) replaceFacts(req postgres.ReplaceRequest) postgres.ReplaceFacts {
-	if s.env.InMaintenance() {
+func (s *supervisor) replaceFacts(ctx context.Context, req postgres.ReplaceRequest) postgres.ReplaceFacts {
+	earlier := shelfOf(s.dir, s.situation.Load())
+	if req.Action != postgres.ListKept && s.env.InMaintenance() {
 		return postgres.ReplaceFacts{Fault: "its instance is in maintenance mode"}
 	}
-	switch req.Action {
+	switch req.Action { //nolint:exhaustive // the others ask no instance
+	case postgres.ListKept:
+		return postgres.ReplaceFacts{Directories: earlier.list(ctx, false)}
 	case postgres.RestoreInPlace, postgres.Recreate:
-		room, _ := pgdata.NewDirectory(filepath.Dir(s.dir.Path()), s.dir.Owner()).Room() // the restore checks it again
-		return postgres.ReplaceFacts{Room: room}
+		return postgres.ReplaceFacts{}
 	case postgres.Upgrade:
 		return s.errands.answer(req.Token, func(ctx context.Context) (postgres.ReplaceFacts, error) { return s.checkUpgrade(ctx, req) })
 	case postgres.Undo:
-		return s.errands.answer(req.Token, s.checkWayBack)
+		return s.errands.answer(req.Token, earlier.checkWayBack)
 	case postgres.Discard:
 		if req.Check {
 			return s.listKept()
@@ -138,17 +148,12 @@ func (s *supervisor) listKept() (facts postgres.ReplaceFacts) {
 	return facts
 }
 
-func (s *supervisor) checkWayBack(ctx context.Context) (facts postgres.ReplaceFacts, err error) {
-	now := s.situation.Load()
-	if now.Record == nil || now.Record.Before == nil {
-		return facts, errors.New("it knows of no replaced data")
-	}
-	with, err := pgdata.FindPrograms(s.dir.Owner(), now.config.bin, now.Record.Before.Major)
-	if err != nil {
-		return facts, err
-	}
-	if kept, _ := findWayBack(ctx, s.dir, now.Record.Before, with); kept.Path() != "" {
-		facts.Kept = []string{kept.Path()}
+func (h shelf) checkWayBack(ctx context.Context) (postgres.ReplaceFacts, error) {
+	facts := postgres.ReplaceFacts{Directories: h.list(ctx, true)}
+	for _, d := range facts.Directories { // a server of release 0.5.0 reads only Kept
+		if before := h.record.Before; d.Complete && before != nil && d.State == postgres.StateID(before.Epoch) {
+			facts.Kept = []string{d.Path}
+		}
 	}
 	return facts, nil
 }

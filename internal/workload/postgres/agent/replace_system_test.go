@@ -220,6 +220,7 @@ func TestLostDatabaseWaitsForRestore(t *testing.T) {
 		db.must(os.RemoveAll(filepath.Dir(n.dir)))
 	}
 	db.update(func() { db.record = "" })
+	db.must(os.WriteFile(filepath.Join(db.dir, "repository/clusd.alive"), []byte(`{"epoch":"lost","time":"2020-01-01T00:00:00Z"}`), 0o644))
 	a.installTemplate() // as the installation of a package may leave it
 	a.start()
 	b.start()

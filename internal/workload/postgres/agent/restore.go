@@ -45,13 +45,13 @@ func (s *supervisor) restoreFirst(ctx context.Context, staged pgdata.Directory) 
 		return last.err
 	}
 	wanted := func() error {
-		if latest := s.latest.Load().backup; latest.Source != c.Source || !latest.Time.Equal(c.Time) {
+		if latest := s.latest.Load().backup; latest.Source != c.Source || latest.Target != c.Target {
 			return errors.New("its properties have changed")
 		}
 		return nil
 	}
 	began := time.Now()
-	result, err := s.restore(ctx, staged, restoreOrder{source: c.Source, target: c.Time, wanted: wanted})
+	result, err := s.restore(ctx, staged, restoreOrder{source: c.Source, target: c.Target, wanted: wanted})
 	*last = failedRestore{config: c, err: err}
 	if err != nil && result.backup.Label != "" {
 		last.until = time.Now().Add(max(restorePause, 2*time.Since(began)))
@@ -62,7 +62,8 @@ func (s *supervisor) restoreFirst(ctx context.Context, staged pgdata.Directory) 
 // restoreOrder says what to restore.
 type restoreOrder struct {
 	source postgres.Repository
-	target time.Time // zero for the end of the archive
+	target postgres.RestoreTarget
+	state  string // the ID of the state whose backups it takes, or "" for the one that has the target
 	// inPlace keeps the result the same database, with its origin and its archiving.
 	inPlace bool
 	// wanted is called at least once a second. An error ends the restore.
@@ -126,6 +127,7 @@ type restoration struct {
 	programs  pgdata.Programs
 	lastWAL   string            // in the archive
 	earliest  time.Time         // when the newest backup for the target has ended
+	lastWhole *postgres.LSN     // the commit after which the replay must stop, or nil; see restore_tail.go
 	successor string            // a clause about the next epoch, or "" if the stanza is the newest
 	control   pgwal.ControlFile // has the latest settings of the original that are known
 }
@@ -167,9 +169,9 @@ func (r *restoration) run(ctx context.Context) error {
 	}
 	for len(candidates) > 0 {
 		r.backup, candidates = candidates[0], candidates[1:]
-		r.control = nil
+		r.control, r.lastWhole = nil, nil
 		err = r.attempt(ctx)
-		for errors.Is(err, errLimitsRaised) {
+		for errors.Is(err, errLimitsRaised) || errors.Is(err, errPartReplayed) {
 			err = r.attempt(ctx)
 		}
 		if err == nil {
@@ -202,7 +204,7 @@ func (r *restoration) choose(ctx context.Context) ([]postgres.Backup, error) {
 		return nil, err
 	}
 	for _, stanza := range slices.Sorted(maps.Keys(c.LastWAL)) {
-		r.epochs = append(r.epochs, strings.TrimPrefix(stanza, backrest.StanzaOf("")))
+		r.epochs = append(r.epochs, postgres.EpochOf(stanza))
 	}
 	writer, err := r.tool.ReadOwner(ctx)
 	if err != nil {
@@ -210,9 +212,16 @@ func (r *restoration) choose(ctx context.Context) ([]postgres.Backup, error) {
 	}
 	newest := ""
 	if writer.Epoch != "" {
-		newest = backrest.StanzaOf(writer.Epoch)
+		newest = postgres.StanzaOf(writer.Epoch)
 	}
-	plan, err := postgres.PlanRestore(c.Backups, newest, r.target, time.Now())
+	backups := c.Backups
+	if r.state != "" {
+		if backups, err = postgres.BackupsOf(backups, r.state); err != nil {
+			return nil, err
+		}
+		newest = backups[0].Stanza
+	}
+	plan, err := postgres.PlanRestore(backups, newest, r.target, time.Now())
 	if err != nil {
 		return nil, err
 	}

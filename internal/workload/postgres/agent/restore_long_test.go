@@ -5,11 +5,14 @@ package agent_test
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/rule"
+	"clusd/resmon/types"
 )
 
 func TestRestoreWithLargeSegments(t *testing.T) {
@@ -169,4 +172,30 @@ func TestRestoreWithForeignConfiguration(t *testing.T) {
 	restored := restoredFrom(t, db)
 	restored.start()
 	restored.nodes[0].awaitFinding(postgres.SettingRefused, "shared_preload_libraries")
+}
+
+// A second cluster rehearses the restore while the original runs.
+func TestRehearsalLeavesRepositoryAlone(t *testing.T) {
+	t.Parallel()
+	original := newOriginal(t, 1)
+	original.adopt()
+	a := original.nodes[0]
+	a.firstBackup()
+	a.archiveRow()
+	original.wait(func() error {
+		_, err := os.Stat(filepath.Join(original.dir, "repository/clusd.alive"))
+		return err
+	})
+
+	trial := newCluster(t, 1, types.Properties{postgres.PropBackupRepository: original.properties[postgres.PropBackupRepository]})
+	trial.hadData = true
+	b := trial.nodes[0]
+	b.start()
+	b.replace(rule.Replacement{Action: postgres.RestoreInPlace})
+	b.awaitFinding(postgres.BackupFailing, "a repository of its own")
+	if stanzas := original.inRepository("archive/*"); len(stanzas) != 1 {
+		t.Errorf("the repository has %q", stanzas)
+	}
+	a.archiveRow()
+	a.fullBackup()
 }

@@ -48,12 +48,9 @@ func (r *restoration) replay(ctx context.Context, libraries string) error {
 		return finalError{err}
 	}
 	settings := append(r.replaySettings(), "recovery_target_timeline="+r.timeline(ctx))
-	target := ""
-	if !r.target.IsZero() {
-		target = r.target.UTC().Format("2006-01-02 15:04:05.000000+00")
-	}
+	target := r.targetSettings()
 	run := func() replayEnd {
-		return r.runServer(ctx, append(slices.Clip(settings), "shared_preload_libraries="+libraries, "recovery_target_time="+target))
+		return r.runServer(ctx, slices.Concat(settings, target, []string{"shared_preload_libraries=" + libraries}))
 	}
 	end := run()
 	if libraries != "" && end.failed() && !strings.Contains(end.log, "database system was") {
@@ -66,10 +63,28 @@ func (r *restoration) replay(ctx context.Context, libraries string) error {
 		if err = work.Write("again", ""); err != nil {
 			return finalError{err}
 		}
-		target = ""
+		target = nil
 		end = run()
 	}
-	return r.judge(end)
+	if err = r.judge(end); err != nil {
+		return err
+	}
+	return r.checkTail(ctx, end)
+}
+
+// targetSettings returns the settings that stop the replay.
+func (r *restoration) targetSettings() []string {
+	switch {
+	case r.lastWhole != nil && *r.lastWhole < r.backup.EndLSN:
+		return []string{"recovery_target=immediate"}
+	case r.lastWhole != nil:
+		return []string{"recovery_target_lsn=" + r.lastWhole.String(), "recovery_target_inclusive=on"}
+	case r.target.LSN != 0:
+		return []string{"recovery_target_lsn=" + r.target.LSN.String(), "recovery_target_inclusive=off"}
+	case !r.target.Time.IsZero():
+		return []string{"recovery_target_time=" + r.target.Time.UTC().Format("2006-01-02 15:04:05.000000+00"), "recovery_target_inclusive=on"}
+	}
+	return nil
 }
 
 // libraries returns those that the original and the clone preload. An extension may have WAL
@@ -247,8 +262,11 @@ func (r *restoration) hole(end replayEnd) string {
 
 // endsAtTarget reports whether the target is the last moment that the archive has.
 func (r *restoration) endsAtTarget(end replayEnd) bool {
-	target := r.target.Truncate(time.Microsecond)
-	return consistent(end.log) && (target.Equal(r.lastCommit) || r.hole(end) == "" && !target.After(r.earliest))
+	target := r.target.Time.Truncate(time.Microsecond)
+	if target.IsZero() || !consistent(end.log) {
+		return false
+	}
+	return target.Equal(r.lastCommit) || r.hole(end) == "" && !target.After(r.earliest)
 }
 
 func consistent(log string) bool { return strings.Contains(log, "consistent recovery state reached") }
@@ -261,7 +279,7 @@ func (r *restoration) judge(end replayEnd) error {
 		return end.err
 	case end.short() && hole == "":
 		return finalError{r.explainShort()}
-	case end.short() || end.err == nil && r.target.IsZero() && hole != "":
+	case end.short(), end.err == nil && r.target.IsEnd() && hole != "":
 		return r.explainHole(end, hole)
 	case end.err != nil:
 		return r.explainFailure(end)
@@ -280,6 +298,9 @@ func (r *restoration) judge(end replayEnd) error {
 
 // explainShort describes a target that lies after the end of a complete archive.
 func (r *restoration) explainShort() error {
+	if r.target.LSN != 0 {
+		return fmt.Errorf("the archive ends before %s, in the segment %s: give an earlier LSN, or none", r.target.LSN, r.lastWAL)
+	}
 	last, what := r.earliest, "that backup"
 	if !r.lastCommit.IsZero() {
 		what = "the commit at " + r.lastCommit.Format(time.RFC3339Nano)

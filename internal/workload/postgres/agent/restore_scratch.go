@@ -49,7 +49,7 @@ func (t *restoreTests) current() *restoreTest {
 // restoreTest is an administrator's request for a test.
 type restoreTest struct {
 	call     postgres.RestoreTest
-	target   time.Time
+	target   postgres.RestoreTarget
 	asked    atomic.Pointer[time.Time]
 	progress atomic.Pointer[string]
 	done     chan struct{}

@@ -193,7 +193,11 @@ func (s *supervisor) serverSettings(r *review) []postgres.Setting {
 // accessBlocks returns clusd's lines of pg_hba.conf and of pg_ident.conf. A change of Allow waits
 // for the review of the rules that came with it.
 func (s *supervisor) accessBlocks(r *review) (access, accounts string) {
-	access = accessRules(s.view.Peers, sharedRules(s.config.tls.required(), r.accepted[pgconf.RulesKey]), r.config.allow)
+	shared := sharedRules(s.config.tls.required(), r.accepted[pgconf.RulesKey])
+	if s.leader.consumers.closed() && s.decoded.Replacement != nil {
+		shared = closedRules + shared
+	}
+	access = accessRules(s.view.Peers, shared, r.config.allow)
 	admit := func(role string) string {
 		return fmt.Sprintf("clusd root %[1]s\nclusd %[2]s %[1]s\n", role, quoteName(s.dir.Owner().Name))
 	}

@@ -1,10 +1,12 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/rule"
 	"clusd/internal/workload/postgres/task"
 )
 
@@ -26,6 +28,7 @@ type outline struct {
 	epoch             string
 	term              uint64
 	instances         int
+	discarded         string // the token
 }
 
 func (now *situation) outline() outline {
@@ -35,6 +38,7 @@ func (now *situation) outline() outline {
 	}
 	if now.Record != nil {
 		o.epoch, o.term = now.Record.Epoch, now.Record.Term
+		o.discarded = cmp.Or(now.Record.Discarded, &rule.Discard{}).Token
 	}
 	return o
 }

@@ -158,7 +158,7 @@ func advanceReserve(ctx context.Context, local, primary *pgclient.Session) error
 	}
 	_, err = local.Rows(ctx, fmt.Sprintf(`select pg_replication_slot_advance(slot_name, goal) from pg_replication_slots,
 		(select least(pg_lsn(%d), case when pg_last_wal_replay_lsn() <= pg_lsn(%d) then redo_lsn end) goal from pg_control_checkpoint()) g
-		where slot_name = '%s' and goal > restart_lsn`, pgwal.ParseLSN(row[0]), pgwal.ParseLSN(row[1]), reserveSlot))
+		where slot_name = '%s' and goal > restart_lsn`, postgres.ParseLSN(row[0]), postgres.ParseLSN(row[1]), reserveSlot))
 	return err
 }
 

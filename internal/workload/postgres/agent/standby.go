@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"clusd/internal/api/postgres"
@@ -115,7 +114,7 @@ func (s *supervisor) standbyStatement(ctx context.Context, p pgclient.Probe) sta
 	case led:
 		r.State, r.Detail = postgres.CatchingUp, s.repair.obstacle
 	case s.record == nil && p.Position != 0:
-		r.Detail = fmt.Sprintf("its WAL ends at %X/%X", p.Position>>32, uint32(p.Position))
+		r.Detail = "its WAL ends at " + p.Position.String()
 	}
 	full := s.checkSpace()
 	if full != nil {
@@ -141,6 +140,8 @@ func (s *supervisor) standbyStatement(ctx context.Context, p pgclient.Probe) sta
 		return s.offer(r, lastScore)
 	case short && s.isRecordedPrimary():
 		return s.offer(r, shortPrimaryScore)
+	case !s.isRecordedPrimary() && task.HasFinding(s.findings.List(), postgres.CollationChanged):
+		return s.offer(r, lastScore)
 	case short:
 		return s.offer(r, shortStandbyScore)
 	case s.isRecordedPrimary():

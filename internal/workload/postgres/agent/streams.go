@@ -12,7 +12,6 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
-	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -52,13 +51,13 @@ func (s *supervisor) readStreams(ctx context.Context) error {
 	for _, row := range rows {
 		st := stream{
 			pid: row[0], name: row[1], address: row[2], ownRole: row[4] == "t", streaming: row[5] == "streaming",
-			sent: pgwal.ParseLSN(row[6]), flushed: pgwal.ParseLSN(row[7]), moved: time.Now(),
+			sent: postgres.ParseLSN(row[6]), flushed: postgres.ParseLSN(row[7]), moved: time.Now(),
 		}
 		if at := slices.IndexFunc(s.view.Peers, func(p types.PeerView) bool { return slotOf(p) == row[3] }); at >= 0 {
 			st.peer = s.view.Peers[at]
 		}
 		if at := slices.IndexFunc(before, func(old stream) bool { return old.pid == st.pid }); at >= 0 {
-			if st.streaming && before[at].flushed == st.flushed && st.flushed < pgwal.ParseLSN(row[8]) {
+			if st.streaming && before[at].flushed == st.flushed && st.flushed < postgres.ParseLSN(row[8]) {
 				st.moved = before[at].moved
 			}
 			if st.streaming && !strings.HasPrefix(row[3], "clusd_") && st.sent >= s.leader.began {

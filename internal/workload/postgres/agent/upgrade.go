@@ -25,6 +25,9 @@ type upgradePlan struct {
 	token                    string // of the request that has checked it
 	superuser                string // the first role
 	encoding, collate, ctype string
+	// resorted are the databases whose indexes must be rebuilt if they use ICU, because the new
+	// version has another.
+	resorted []string
 }
 
 // upgrader runs pg_upgrade once, for the check or for the upgrade itself.
@@ -65,12 +68,20 @@ func (s *supervisor) upgrade(ctx context.Context, order rule.Replacement) (newDa
 	if err = s.withNewWAL(s.dir.WALHome(), u.initialize); err != nil {
 		return newData{}, err
 	}
-	if err = s.dir.Remove(standbyFile); err != nil {
+	// A server that was killed after its last checkpoint leaves its lock, on which pg_upgrade fails.
+	if err = errors.Join(s.dir.Remove("postmaster.pid"), s.dir.Remove(standbyFile)); err != nil {
 		return newData{}, err
 	}
 	err = u.execute("--jobs=2")
 	unmarked := s.dir.Write(standbyFile, "")
 	if err = errors.Join(err, unmarked); err != nil {
+		return newData{}, err
+	}
+	if err = u.rebuildIndexes(); err != nil {
+		return newData{}, err
+	}
+	// pg_upgrade syncs before its last start of the new server, without which that cannot be a standby.
+	if err = u.run(next.Path("initdb"), "--sync-only", "--pgdata", u.to.Path()); err != nil {
 		return newData{}, err
 	}
 	made := newData{detail: fmt.Sprintf("it was upgraded from PostgreSQL %d to %d", u.old.Major, next.Major)}
@@ -194,7 +205,7 @@ func (u *upgrader) readReport(path string) string {
 
 var (
 	passedUpgradeStep = regexp.MustCompile(`(?s)^.*(\bok\n|-{10}\n)`)
-	listedProblems    = regexp.MustCompile(`(?s)\s*A list of [^:]*:\s*(\S[^\n]*\.txt).*`)
+	listedProblems    = regexp.MustCompile(`(?s)\s*A\s+list\s+of\s[^:]*:\s*(\S[^\n]*\.txt).*`)
 	consultedLog      = regexp.MustCompile(`(?s)\s*Consult the last few lines of "([^"]*)".*`)
 	loggedError       = regexp.MustCompile(`(?m)(?:FATAL|ERROR): +(.*)`)
 )

@@ -71,12 +71,27 @@ func (s *supervisor) checkUpgrade(ctx context.Context, req postgres.ReplaceReque
 	if subscriptions != "" && now.Programs.Major < firstWithSlots {
 		facts.Notes = append(facts.Notes, "the upgrade disables these subscriptions, and forgets their positions: "+subscriptions)
 	}
-	if err = s.checkTableNumbers(ctx, c); err != nil {
+	if now.Programs.Major >= firstWithSlots {
+		if err = s.checkIdleSlots(ctx, c, &facts); err != nil {
+			return facts, err
+		}
+	}
+	sorted, err := s.checkDatabases(ctx, c)
+	if err != nil {
 		return facts, err
 	}
+	icu, err := c.Row(ctx, 1, icuQuery)
+	if err != nil {
+		return facts, fmt.Errorf("ask for the version of ICU: %w", err)
+	}
 	plan := upgradePlan{token: req.Token, superuser: row[0], encoding: row[1], collate: row[2], ctype: row[3]}
-	if err = s.checkLive(ctx, now, plan, next); err != nil {
+	changesICU, err := s.checkLive(ctx, now, plan, next, icu[0])
+	if err != nil {
 		return facts, err
+	}
+	if changesICU && sorted != nil {
+		plan.resorted = sorted
+		facts.Notes = append(facts.Notes, "the new version has another ICU, so the stop also rebuilds the indexes that use it in: "+strings.Join(sorted, ", "))
 	}
 	s.errands.plan.Store(&plan)
 	return facts, nil
@@ -89,26 +104,27 @@ const earlyTableQuery = `select c.oid::regclass from pg_class c join pg_namespac
 
 var connectionQuoter = strings.NewReplacer(`\`, `\\`, `'`, `\'`)
 
-// checkTableNumbers refuses a table that pg_upgrade would leave empty without a word.
-func (s *supervisor) checkTableNumbers(ctx context.Context, c *pgclient.Session) error {
-	databases, err := c.Run(ctx, "select datname from pg_database where datallowconn")
+// checkDatabases refuses a table that pg_upgrade would leave empty without a word. It returns the
+// databases that sort by ICU.
+func (s *supervisor) checkDatabases(ctx context.Context, c *pgclient.Session) (sorted []string, err error) {
+	databases, err := c.Run(ctx, "select datname from pg_database where datallowconn order by 1")
 	if err != nil {
-		return fmt.Errorf("list the databases: %w", err)
+		return nil, fmt.Errorf("list the databases: %w", err)
 	}
 	for _, database := range databases {
-		inside := s.localSession()
-		inside.Target += " dbname='" + connectionQuoter.Replace(database[0]) + "'"
-		tables, failed := inside.Run(ctx, earlyTableQuery)
-		inside.Close()
+		rows, failed := s.queryDatabase(ctx, database[0], "select ("+earlyTableQuery+"), "+defaultIsICU+" or exists ("+sortsByICU+")")
 		if failed != nil {
-			return fmt.Errorf("look into the database %q: %w", database[0], failed)
+			return nil, failed
 		}
-		if tables != nil {
-			return fmt.Errorf("pg_upgrade would empty the table %s of the database %q, which has the OID of a system object: copy its rows into a new table",
-				tables[0][0], database[0])
+		if table := rows[0][0]; table != "" {
+			return nil, fmt.Errorf("pg_upgrade would empty the table %s of the database %q, which has the OID of a system object: copy its rows into a new table",
+				table, database[0])
+		}
+		if rows[0][1] == "t" {
+			sorted = append(sorted, database[0])
 		}
 	}
-	return nil
+	return sorted, nil
 }
 
 // findUpgradePrograms returns the installation of the new version, if the backups can follow it.
@@ -148,8 +164,9 @@ func compareLibraries(old, next pgdata.Programs) (present, missing []string) {
 	return present, missing
 }
 
-// checkLive runs pg_upgrade --check on the running primary and a scratch database.
-func (s *supervisor) checkLive(ctx context.Context, now *situation, plan upgradePlan, next pgdata.Programs) (err error) {
+// checkLive runs pg_upgrade --check on the running primary and a scratch database. icu is the
+// result of icuQuery.
+func (s *supervisor) checkLive(ctx context.Context, now *situation, plan upgradePlan, next pgdata.Programs, icu string) (changesICU bool, err error) {
 	u := &upgrader{
 		upgradePlan: plan, old: now.Programs, next: next,
 		from: s.dir, to: s.dir.Beside(pgdata.DisposableEnding + pgdata.NewID()), work: pgdata.NewDirectory(s.run.Path("upgrade-check"), s.dir.Owner()),
@@ -169,13 +186,16 @@ func (s *supervisor) checkLive(ctx context.Context, now *situation, plan upgrade
 		err = errors.Join(err, u.to.Discard(), os.RemoveAll(u.work.Path()))
 	}()
 	if err = u.initialize(); err != nil {
-		return err
+		return false, err
 	}
 	defer s.errands.checker.Store(nil)
 	if err = s.admitChecker(ctx, plan.superuser); err != nil {
-		return err
+		return false, err
 	}
-	return u.execute(liveArguments(now.config.port)...)
+	if err = u.execute(liveArguments(now.config.port)...); err != nil {
+		return false, err
+	}
+	return u.changesICU(icu)
 }
 
 // admitChecker lets PostgreSQL's account log on as the first role, on which pg_upgrade insists.

@@ -127,3 +127,26 @@ func TestOtherProgramsTakeEffectAtRestart(t *testing.T) {
 		t.Fatalf("the former primary runs %.60q; the reports are %s and %s", options, a.report().Encode(), b.report().Encode())
 	}
 }
+
+// Another ICU sorts otherwise. After the upgrade, the index must find every row.
+func TestUpgradeRebuildsICUIndexes(t *testing.T) {
+	t.Parallel()
+	bin, major := newestVersion(t)
+	db := newCluster(t, 1, types.Properties{postgres.PropBinDirectory: installedPrograms() + ":" + bin})
+	db.adopt()
+	a := db.nodes[0]
+	a.exec("alter table orders rename to first; create table orders as table first; drop table first")
+	a.exec(`create table words (w text collate "und-x-icu" primary key);
+		insert into words select convert_from(decode(to_hex(x), 'hex'), 'UTF8') from generate_series(x'f09f8c80'::bigint, x'f09fafbf'::bigint) x
+		where x & 192 = 128 and x & 49152 = 32768`)
+	req := postgres.ReplaceRequest{Action: postgres.Upgrade, Major: major, Token: rand.Text()}
+	if facts := a.facts(req); facts.Fault != "" || !strings.Contains(strings.Join(facts.Notes, ";"), "another ICU") {
+		t.Fatalf("the check gives %+v", facts)
+	}
+	a.replace(rule.Replacement{ID: req.Token, Action: req.Action, Major: major})
+	const missed = "set enable_seqscan = off; select count(*) from words a where (select count(*) from words b where b.w = a.w) <> 1"
+	if got := a.exec(missed); got != "0" {
+		t.Errorf("the index misses %s rows", got)
+	}
+	a.awaitValue("select count(*) from pg_collation where collname = 'und-x-icu' and collversion = pg_collation_actual_version(oid)", "1")
+}

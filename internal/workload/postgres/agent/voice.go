@@ -8,6 +8,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/text/redact"
 	"clusd/internal/workload/candidacy"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file publishes what the supervisor knows: its report, and its score or its objection.
@@ -97,6 +98,7 @@ func (s *supervisor) publish(ctx context.Context, now statement) error {
 	if r.Kept == "" && (r.State == postgres.Streaming || r.State == postgres.Primary) {
 		s.findings.Set(postgres.CommitsMissing, "", "")
 	}
+	r.Earlier = r.State == postgres.Empty && len(shelf{s.dir, s.config, s.decoded}.directories()) > 0
 	r.Position, r.Authority, r.Settings, r.Altered = s.known().own, s.authority, s.judged, s.altered
 	r.Obstructed = s.repair.obstructed() && (r.State == postgres.Empty || r.State == postgres.CatchingUp)
 	r.PendingRestart = r.PendingRestart || s.runsOtherPrograms()
@@ -130,18 +132,34 @@ func (s *supervisor) publish(ctx context.Context, now statement) error {
 	}
 	v.last = now
 	s.share()
-	return s.setAttributes(ctx, now.report.Encode(), now.score, now.objection)
+	return s.setAttributes(ctx, now.report.Encode(), now, s.offerToReaders(&now.report))
+}
+
+// offerToReaders returns the value of postgres.ReadersAttribute. A standby keeps it while the
+// primary is lost, so that readers go on during a failover.
+func (s *supervisor) offerToReaders(r *postgres.Report) string {
+	follows := r.State == postgres.Streaming || r.State == postgres.CatchingUp || r.State == postgres.Waiting
+	current := follows && r.Synchronous && r.LagBytes <= largeLag
+	switch {
+	case s.server == nil || !s.server.answered || s.decoded.Replacement != nil:
+	case r.State == postgres.Primary:
+		return postgres.ReadsOnPrimary
+	case current && !task.HasFinding(r.Findings, postgres.CollationChanged):
+		return postgres.ReadsOnStandby
+	}
+	return ""
 }
 
 // withdraw deletes the attributes of an instance that stops. They do not count while it is offline.
 func (s *supervisor) withdraw(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	_ = s.setAttributes(ctx, "", "", "") // they end with the node's incarnation at the latest
+	_ = s.setAttributes(ctx, "", statement{}, "") // they end with the node's incarnation at the latest
 }
 
-func (s *supervisor) setAttributes(ctx context.Context, report, score, objection string) error {
-	next := candidacy.Attributes(s.config.clone, score, objection)
+func (s *supervisor) setAttributes(ctx context.Context, report string, now statement, readers string) error {
+	next := candidacy.Attributes(s.config.clone, now.score, now.objection)
+	next[postgres.ReadersAttribute(s.config.clone)] = readers
 	next[postgres.ReportAttribute(strings.ToLower(s.config.clone))] = report
 	err := candidacy.Publish(ctx, s.env.RecordKeeper(), s.id, s.voice.stored, next)
 	if err == nil {

@@ -24,12 +24,12 @@ func catalogOf(text string) Catalog {
 	c := Catalog{systems: map[string]string{}, Details: map[string]Details{}}
 	var full string
 	for i, word := range strings.Fields(text) {
-		stanza := StanzaOf(word[:1])
+		stanza := postgres.StanzaOf(word[:1])
 		c.systems[stanza] = fmt.Sprint(word[0] == 'f')
 		if len(word) == 1 {
 			continue
 		}
-		b := postgres.Backup{Label: fmt.Sprint(i), Stanza: stanza, Kind: "incr", Began: time.Unix(int64(i), 0)}
+		b := postgres.Backup{Label: fmt.Sprint(i), Stanza: stanza, Kind: "incr", Began: time.Unix(int64(i), 0), Ended: time.Unix(int64(i), 0)}
 		d := Details{lastWAL: fmt.Sprint(i), references: []string{full}, Notes: map[string]string{}}
 		if word[1] == 'F' {
 			b.Kind, full = "full", b.Label
@@ -65,7 +65,7 @@ func TestExpiry(t *testing.T) {
 		{"aF aF", 1, nil, ""},
 		{"aF aF cF!", 1, nil, ""},
 		{"aF aF aF cF! cI", 1, nil, ""},
-		{"aF aF cF", 1, nil, "a:1"},
+		{"aF aF cF", 1, nil, "a:0"},
 		{"a bF cF", 2, nil, "a:0"},
 		{"aF bF cF cF", 3, nil, "a:0"},
 		{"cF aF cF cF", 1, nil, "c:1"},
@@ -74,13 +74,37 @@ func TestExpiry(t *testing.T) {
 		{"fF cF cF", 2, nil, ""},
 		{"fF cF cF", 2, []string{"f"}, "f:0"},
 	} {
-		plan := catalogOf(c.backups).Expiry(Identity{RepositoryOwner{System: "false", Epoch: "c"}, c.earlier}, c.keep)
-		var got []string
-		for _, stanza := range slices.Sorted(maps.Keys(plan)) {
-			got = append(got, fmt.Sprint(strings.TrimPrefix(stanza, StanzaOf("")), ":", plan[stanza]))
-		}
-		if strings.Join(got, " ") != c.want {
+		if got := expiryOf(c.backups, c.earlier, Retention{Keep: c.keep, MayExpire: afterDiscard}); got != c.want {
 			t.Errorf("%s, keeping %d: got %q, want %q", c.backups, c.keep, got, c.want)
+		}
+	}
+}
+
+func afterDiscard(string, time.Time) bool { return true }
+
+func expiryOf(backups string, earlier []string, r Retention) string {
+	plan := catalogOf(backups).Expiry(Identity{RepositoryOwner{System: "false", Epoch: "c"}, earlier}, r)
+	var words []string
+	for _, stanza := range slices.Sorted(maps.Keys(plan)) {
+		words = append(words, fmt.Sprint(postgres.EpochOf(stanza), ":", plan[stanza]))
+	}
+	return strings.Join(words, " ")
+}
+
+func TestEarlierSeriesStayUntilDiscard(t *testing.T) {
+	onlyA := func(epoch string, _ time.Time) bool { return epoch == "a" }
+	for backups, want := range map[string]string{"bF bF cF": "", "bF bF cF cF cF": "c:1", "aF bF cF": "a:0"} {
+		if got := expiryOf(backups, nil, Retention{Keep: 1, MayExpire: onlyA}); got != want {
+			t.Errorf("%s: got %q, want %q", backups, got, want)
+		}
+	}
+}
+
+// A time is reached only from a backup that has ended before it.
+func TestExpiryByAge(t *testing.T) {
+	for since, want := range map[int64]string{-1: "", 1: "", 2: "c:3", 3: "c:3", 4: "c:1", 9: "c:1"} {
+		if got := expiryOf("cF cI cF cF! cF", nil, Retention{Keep: 1, Since: time.Unix(since, 0), MayExpire: afterDiscard}); got != want {
+			t.Errorf("back to %d: got %q, want %q", since, got, want)
 		}
 	}
 }

@@ -123,7 +123,7 @@ func parseCatalog(text string) (Catalog, error) {
 			c.LastWAL[s.Name] = s.Archive[0].Max
 		}
 		for _, b := range s.Backup {
-			c.Ends[b.Label] = pgwal.Point{Timeline: pgwal.TimelineOfFile(b.Archive.Stop), LSN: pgwal.ParseLSN(b.LSN.Stop)}
+			c.Ends[b.Label] = pgwal.Point{Timeline: pgwal.TimelineOfFile(b.Archive.Stop), LSN: postgres.ParseLSN(b.LSN.Stop)}
 			details := Details{b.Archive.Stop, b.Reference, map[string]string{}}
 			maps.Copy(details.Notes, b.Annotation)
 			c.Details[b.Label] = details
@@ -131,6 +131,7 @@ func parseCatalog(text string) (Catalog, error) {
 				Label: b.Label, Kind: b.Type, Stanza: s.Name, Major: int(pgdata.ParseNumber(s.DB[0].Version)),
 				Began: time.Unix(b.Timestamp.Start, 0).UTC(), Ended: time.Unix(b.Timestamp.Stop+1, 0).UTC(), // it was rounded down
 				Bytes: b.Info.Size, StoredBytes: b.Info.Repository.Delta, Damaged: b.Error, FirstWAL: b.Archive.Start,
+				EndLSN: c.Ends[b.Label].LSN,
 			})
 		}
 	}

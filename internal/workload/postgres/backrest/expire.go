@@ -25,23 +25,31 @@ var NoRoom = regexp.MustCompile(`(?i)no space left|quota ?exceeded|insufficient 
 
 var backupLabel = regexp.MustCompile(`^\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?$`)
 
+// Retention says which backups must stay. All its conditions hold together.
+type Retention struct {
+	Keep  uint32    // the number of full backups
+	Since time.Time // the earliest time that a restore must reach, or zero
+	// MayExpire reports whether the backups of an earlier epoch count with those of the present
+	// one. Otherwise they all stay. last is when the newest of them began.
+	MayExpire func(epoch string, last time.Time) bool
+}
+
 // Expiry returns the stanzas that have too many full backups, each with the number that remains. 0
-// stands for the whole stanza. Only usable backups count towards keep, and one that remains in the
+// stands for the whole stanza. Only usable backups count towards Keep, and one that remains in the
 // current stanza must have no fault.
-func (c Catalog) Expiry(self Identity, keep uint32) map[string]int {
-	current := StanzaOf(self.Epoch)
+func (c Catalog) Expiry(self Identity, r Retention) map[string]int {
+	current := postgres.StanzaOf(self.Epoch)
 	own := c.Of(current)
 	if len(own) == 0 {
 		return nil
 	}
-	if countFull(own) == 1 { // a restore to a wrong time must leave the history that it has replaced
-		keep = max(keep, 2)
-	}
 	// A forced promotion may have lost the list of epochs. A stanza with later backups is in use.
 	plan := map[string]int{}
 	for stanza, system := range c.systems {
-		earlier := (self.hasWritten(stanza) || system == self.System) && c.Last(stanza, "").Began.Before(own[0].Began)
-		if stanza == current || earlier && !c.keptForGood(stanza) {
+		last := c.Last(stanza, "").Began
+		earlier := (self.hasWritten(stanza) || system == self.System) && last.Before(own[0].Began)
+		discarded := earlier && r.MayExpire(postgres.EpochOf(stanza), last)
+		if stanza == current || discarded && !c.keptForGood(stanza) {
 			plan[stanza] = 0
 		}
 	}
@@ -59,7 +67,8 @@ func (c Catalog) Expiry(self Identity, keep uint32) map[string]int {
 		if b.Unusable == "" {
 			usable++
 		}
-		if usable >= keep && sound {
+		reaches := r.Since.IsZero() || b.Unusable == "" && !b.Ended.After(r.Since)
+		if usable >= r.Keep && sound && reaches {
 			maps.DeleteFunc(plan, func(stanza string, kept int) bool { return kept > 0 && kept == countFull(c.Of(stanza)) })
 			return plan
 		}

@@ -29,6 +29,7 @@ func (b Tool) Read(ctx context.Context, name string) (string, error) {
 type File struct {
 	Type string // such as file or path
 	Time int64  // of the last change, in Unix time
+	Size int64  // in bytes
 }
 
 // List returns the entries of a directory by name. A missing directory has none.

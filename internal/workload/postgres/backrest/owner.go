@@ -1,12 +1,15 @@
 package backrest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"clusd/internal/api/postgres"
 )
 
 // This file keeps two databases from sharing a repository.
@@ -34,7 +37,7 @@ type Identity struct {
 
 // hasWritten reports whether a stanza is that of the database's epoch, or of an earlier one.
 func (t Identity) hasWritten(stanza string) bool {
-	return stanza == StanzaOf(t.Epoch) || slices.ContainsFunc(t.Earlier, func(epoch string) bool { return stanza == StanzaOf(epoch) })
+	return stanza == postgres.StanzaOf(t.Epoch) || slices.ContainsFunc(t.Earlier, func(epoch string) bool { return stanza == postgres.StanzaOf(epoch) })
 }
 
 // continues reports whether an owner is the same database, perhaps before a forced promotion.
@@ -69,7 +72,7 @@ func (b Tool) ReadOwner(ctx context.Context) (RepositoryOwner, error) {
 			return RepositoryOwner{}, failed
 		}
 		if written >= newest {
-			newest, found.Epoch = written, strings.TrimPrefix(stanza, StanzaOf(""))
+			newest, found.Epoch = written, postgres.EpochOf(stanza)
 		}
 	}
 	return found, nil
@@ -112,6 +115,13 @@ func (b Tool) SetUp(ctx context.Context, self Identity, wasSetUp bool) (Catalog,
 		return Catalog{}, err
 	}
 	c, err := b.Catalog(ctx)
+	if len(c.Of(b.Stanza)) == 0 {
+		if removed, failed := b.removeHalfMadeStanza(ctx); failed != nil {
+			return c, cmp.Or(err, failed)
+		} else if removed {
+			c, err = b.Catalog(ctx)
+		}
+	}
 	if err == nil && found != self.RepositoryOwner {
 		err = b.writeOwner(ctx, self)
 	}
@@ -119,6 +129,35 @@ func (b Tool) SetUp(ctx context.Context, self Identity, wasSetUp bool) (Catalog,
 		_, err = b.Ask(ctx, b.StanzaFlag(), "stanza-create")
 	}
 	return c, err
+}
+
+// removeHalfMadeStanza removes what an interrupted stanza-create has left, which pgBackRest neither
+// completes nor repeats. It spares a stanza that has anything but its lists.
+func (b Tool) removeHalfMadeStanza(ctx context.Context) (removed bool, err error) {
+	parts := []string{"archive", "backup"}
+	begun, whole := false, true
+	for _, part := range parts {
+		files, failed := b.List(ctx, part+"/"+b.Stanza)
+		if failed != nil {
+			return false, failed
+		}
+		delete(files, ".")
+		for name := range files {
+			if !strings.HasPrefix(name, part+".info") {
+				return false, nil
+			}
+		}
+		begun, whole = begun || len(files) > 0, whole && files[part+".info"].Size > 0
+	}
+	if !begun || whole {
+		return false, nil
+	}
+	for _, part := range parts {
+		if err = b.RemoveTree(ctx, part+"/"+b.Stanza); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 func (b Tool) writeOwner(ctx context.Context, self Identity) error {

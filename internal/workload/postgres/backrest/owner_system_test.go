@@ -30,7 +30,7 @@ func repositoryWith(t *testing.T, ownerText string, epochs ...string) Tool {
 		errs = append(errs, b.Write(t.Context(), ownerFile, ownerText))
 	}
 	for _, epoch := range epochs {
-		errs = append(errs, b.Write(t.Context(), "backup/"+StanzaOf(epoch)+"/file", ""))
+		errs = append(errs, b.Write(t.Context(), "backup/"+postgres.StanzaOf(epoch)+"/file", ""))
 	}
 	if err = errors.Join(errs...); err != nil {
 		t.Fatal(err)
@@ -79,10 +79,36 @@ func TestLastWriterWithoutOwnerFile(t *testing.T) {
 	data := b.Work.Path() + "/data"
 	run(found.Path("initdb"), "--no-sync", "--auth=reject", "--wal-segsize=1", data)
 	for epoch, created := range map[string]string{"a": "@1000", "b": "@3000", "c": "@2000"} {
-		run(b.Command("stanza-create", "--no-online", "--stanza="+StanzaOf(epoch), "--pg1-path="+data)...)
-		run("/usr/bin/touch", "--date="+created, b.Repository.Location+"/archive/"+StanzaOf(epoch)+"/archive.info")
+		run(b.Command("stanza-create", "--no-online", "--stanza="+postgres.StanzaOf(epoch), "--pg1-path="+data)...)
+		run("/usr/bin/touch", "--date="+created, b.Repository.Location+"/archive/"+postgres.StanzaOf(epoch)+"/archive.info")
 	}
 	if writer, failed := b.ReadOwner(t.Context()); writer.Epoch != "b" {
 		t.Errorf("got %+v, %v", writer, failed)
+	}
+}
+
+// A power cut can leave any of these files, and pgBackRest then refuses to create the stanza.
+func TestHalfMadeStanza(t *testing.T) {
+	b := repositoryWith(t, "")
+	for files, want := range map[string]bool{
+		"":                                    false,
+		"archive/archive.info.pgbackrest.tmp": true,
+		"archive/archive.info":                true,
+		"archive/archive.info backup/backup.info.pgbackrest.tmp": true,
+		"archive/archive.info backup/backup.info":                false,
+		"archive/15-1/segment":                                   false,
+		"backup/20300101-000000F/file":                           false,
+	} {
+		b.Stanza = postgres.StanzaOf(pgdata.NewID())
+		for file := range strings.FieldsSeq(files) {
+			if err := b.Write(t.Context(), strings.Replace(file, "/", "/"+b.Stanza+"/", 1), "text"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		removed, err := b.removeHalfMadeStanza(t.Context())
+		left, _ := filepath.Glob(b.Repository.Location + "/*/" + b.Stanza + "/*") // the pattern is valid
+		if err != nil || removed != want || (left == nil) != (want || files == "") {
+			t.Errorf("%q: removed is %t, and %q is left: %v", files, removed, left, err)
+		}
 	}
 }

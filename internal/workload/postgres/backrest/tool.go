@@ -33,10 +33,6 @@ type Tool struct {
 	Options    []string // of the stanza, as NAME=VALUE
 }
 
-// StanzaOf names a series of backups. Each epoch has its own, so no two databases share one, nor two
-// timelines of the same number.
-func StanzaOf(epoch string) string { return "clusd-" + epoch }
-
 // StanzaFlag returns the flag that selects the stanza.
 func (b Tool) StanzaFlag() string { return "--stanza=" + b.Stanza }
 

@@ -145,6 +145,7 @@ func (a *archivist) refresh(now *situation) error {
 		return err
 	}
 	a.active = a.own.on || now.config.Repository.Location != ""
+	a.s.ownArchive.Store(a.own.on)
 	a.s.ownCommand.Store(a.own.command != "")
 	a.ledger = a.ledger.withReceipt(a.state).of(now.Self)
 	return nil

@@ -34,7 +34,7 @@ type ledger struct {
 	Archived string `json:"archived,omitempty"` // the bound before which no segment is pending
 	Timeline uint64 `json:"timeline,omitempty"` // the last whose history file is archived
 	Hole     hole   `json:"hole,omitzero"`      // the last one
-	Forced   int64  `json:"forced,omitempty"`   // when the last promotion was forced, in Unix time
+	Forced   int64  `json:"forced,omitempty"`   // when the epoch has succeeded another, in Unix time
 
 	Place    string    `json:"place,omitempty"`    // of the repository that has been set up
 	Unbroken string    `json:"unbroken,omitempty"` // the bound from which that has all WAL
@@ -116,6 +116,8 @@ func (l ledger) of(self pgdata.Marker) ledger {
 	case l.Epoch == self.Epoch:
 	case l.Member == self.ID:
 		l = ledger{Archived: l.Archived, Timeline: l.Timeline, Place: l.Place, Forced: time.Now().Unix()}
+	case l.Epoch != "":
+		l = ledger{Place: l.Place, Forced: time.Now().Unix()}
 	default:
 		l = ledger{Place: l.Place}
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
@@ -228,7 +229,7 @@ func (a *archivist) firstUsed(now *situation, w *pgwal.Listing) (uint64, error) 
 	if err != nil {
 		return 0, err
 	}
-	positions := append(slices.Collect(maps.Values(slots)), pgwal.ParseLSN(control["Latest checkpoint's REDO location"]))
+	positions := append(slices.Collect(maps.Values(slots)), postgres.ParseLSN(control["Latest checkpoint's REDO location"]))
 	for _, p := range now.View.Peers {
 		at := task.ReportOf(p, now.config.Clone).Position
 		if at != nil && slices.Contains(now.Record.Standbys, rule.Member{Node: p.Node, ID: at.Member}) {

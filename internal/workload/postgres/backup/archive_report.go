@@ -60,7 +60,7 @@ func (a *archivist) report(now *situation, w *pgwal.Listing, failed error) {
 	case aside != "":
 		detail, advice = aside, "make sure that the archive has a whole copy, and then delete the file"
 	case w != nil && a.own.on && time.Since(time.Unix(l.Forced, 0)) < holeTime:
-		detail = "a promotion was forced, so your own archive may mix two histories"
+		detail = "a forced promotion, a restore or an upgrade has replaced the data, so your own archive may mix two histories"
 		advice = "point archive_command at a new archive, and take a base backup"
 	case w == nil || !a.holeIsOpen():
 	case l.Place != "" && l.Backup.FirstWAL <= l.Hole.Last:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -15,6 +16,7 @@ import (
 	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
+	"clusd/internal/workload/postgres/rule"
 	"clusd/internal/workload/postgres/task"
 )
 
@@ -54,6 +56,7 @@ type duty struct {
 	config   Policy
 	setUp    bool
 	unbroken string
+	discards rule.Discard // the last one, after which backups may expire
 }
 
 func (s *Service) duty() (*situation, duty) {
@@ -61,8 +64,8 @@ func (s *Service) duty() (*situation, duty) {
 	if !now.RunsMember() || l == nil || now.config.Repository.Location == "" {
 		return now, duty{}
 	}
-	c := now.config.Policy
-	return now, duty{now.Report.Run, now.Primary && l.Term == now.Record.Term, c, l.Place == c.Repository.Place(), l.Unbroken}
+	c, discard := now.config.Policy, *cmp.Or(now.Record.Discarded, &rule.Discard{})
+	return now, duty{now.Report.Run, now.Primary && l.Term == now.Record.Term, c, l.Place == c.Repository.Place(), l.Unbroken, discard}
 }
 
 // scheduler is the state of the task that takes backups.
@@ -72,6 +75,7 @@ type scheduler struct {
 	next     time.Time
 	failures int
 	upkeep   upkeep
+	waits    bool // for the silence of another cluster; an order waits too
 
 	// These fields outlast a change of the duty.
 	unsaved map[note]string // the notes that the repository has not taken yet
@@ -86,6 +90,7 @@ func (s *Service) Run(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { s.runArchivist(ctx) })
 	wg.Go(func() { s.runAside(ctx) })
+	wg.Go(func() { s.runPresence(ctx) })
 	changes := s.changes.Subscribe()
 	for k := (scheduler{s: s, unsaved: map[note]string{}}); ctx.Err() == nil; changes.Wait(ctx, k.nextPause()) {
 		now, d := s.duty()
@@ -98,7 +103,7 @@ func (s *Service) Run(ctx context.Context) {
 			k.answer(order, postgres.Backup{}, errNotPrimary)
 		case d.run == "":
 			s.seen.Store(nil)
-		case order != nil && d.primary || !time.Now().Before(k.next):
+		case order != nil && d.primary && !k.waits, !time.Now().Before(k.next):
 			k.step(ctx, now, order)
 		}
 	}
@@ -161,7 +166,9 @@ func (k *scheduler) step(ctx context.Context, now *situation, order *backupOrder
 		err = context.Cause(ctx)
 	}
 	k.report(ctx, c, b.Stanza, err)
-	if order != nil && k.duty.primary && (err != nil || k.duty.setUp) {
+	k.waits = errors.Is(err, errOriginalMayRun)
+	ended := !k.waits && (err != nil || k.duty.setUp)
+	if order != nil && k.duty.primary && ended {
 		last := c.Last(b.Stanza, "")
 		task.Pause(ctx, min(time.Until(last.Ended), time.Second)) // so that any later time can be restored
 		k.answer(order, last, err)
@@ -203,6 +210,9 @@ func (k *scheduler) report(ctx context.Context, c backrest.Catalog, stanza strin
 	}
 	if backrest.NoRoom.MatchString(detail) {
 		advice = "make room in the repository, or lower " + postgres.PropBackupKeep
+		if slices.ContainsFunc(c.Backups, func(b postgres.Backup) bool { return b.Stanza != stanza }) {
+			advice += "; the backups of earlier states stay until clusctl postgres discard"
+		}
 	}
 	k.s.findings.Set(postgres.BackupFailing, detail, advice)
 }
@@ -215,7 +225,7 @@ func (k *scheduler) visit(ctx context.Context, now *situation, b backrest.Tool) 
 	switch err = cmp.Or(err, b.Prepare(ctx, now.Record.Major)); {
 	case err != nil:
 	case k.duty.primary:
-		c, err = b.SetUp(ctx, self, k.duty.setUp)
+		c, err = k.setUp(ctx, now, b, self)
 	case k.duty.setUp:
 		_, err = b.Admit(ctx, self, true)
 	}
@@ -232,6 +242,19 @@ func (k *scheduler) visit(ctx context.Context, now *situation, b backrest.Tool) 
 		k.s.seen.Store(seen)
 	}
 	return c, nil
+}
+
+// setUp writes nothing to a repository that the original of a restored database may still use.
+func (k *scheduler) setUp(ctx context.Context, now *situation, b backrest.Tool, self backrest.Identity) (backrest.Catalog, error) {
+	if !k.duty.setUp {
+		if _, err := b.Admit(ctx, self, false); err != nil {
+			return backrest.Catalog{}, err
+		}
+		if err := checkOriginalIsGone(ctx, b, now.Record); err != nil {
+			return backrest.Catalog{}, err
+		}
+	}
+	return b.SetUp(ctx, self, k.duty.setUp)
 }
 
 // backUpIfDue takes the backup that an order, the schedule or a fault asks for.

@@ -82,6 +82,7 @@ type Service struct {
 	plan       atomic.Pointer[archivePlan]        // from the archivist
 	ledger     atomic.Pointer[ledger]             // from the archivist
 	ownCommand atomic.Bool                        // from the archivist
+	ownArchive atomic.Bool                        // from the archivist
 	asideFault atomic.Pointer[string]             // from runAside
 	seen       atomic.Pointer[sighting]           // from the scheduler
 	order      atomic.Pointer[backupOrder]        // from a control, until the scheduler has answered
@@ -108,11 +109,14 @@ func (s *Service) HasRepository(epoch string) bool {
 	return l != nil && l.Epoch == epoch && l.Place != ""
 }
 
+// HasOwnArchive reports whether the administrator archives the WAL too.
+func (s *Service) HasOwnArchive() bool { return s.ownArchive.Load() }
+
 // Tool returns pgBackRest for the present repository and epoch. work is a directory of its own.
 func (s *Service) Tool(work pgdata.Directory) backrest.Tool { return s.toolOf(s.situation(), work) }
 
 func (s *Service) toolOf(now *situation, work pgdata.Directory) backrest.Tool {
-	return backrest.Tool{Work: work, Repository: now.config.Repository, Stanza: backrest.StanzaOf(now.Record.Epoch), Options: []string{
+	return backrest.Tool{Work: work, Repository: now.config.Repository, Stanza: postgres.StanzaOf(now.Record.Epoch), Options: []string{
 		"pg1-path=" + s.dir.Path(), fmt.Sprint("pg1-port=", now.config.Port), "pg1-socket-path=" + s.run.Sockets(), "pg1-user=" + postgres.Role,
 	}}
 }

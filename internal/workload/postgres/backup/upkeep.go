@@ -89,13 +89,17 @@ func (k *scheduler) verifyAndExpire(ctx context.Context, now *situation, b backr
 	if err != nil {
 		return c, err
 	}
+	keep := backrest.Retention{Keep: k.duty.config.Keep, MayExpire: now.Record.MayExpire}
+	if age := k.duty.config.KeepTime; age != 0 {
+		keep.Since = time.Now().Add(-age)
+	}
 	at, scheduled := k.nextVerification(c, b.Stanza)
-	if scheduled && (!time.Now().Before(at) || len(c.Expiry(self, k.duty.config.Keep)) > 0) {
+	if scheduled && (!time.Now().Before(at) || len(c.Expiry(self, keep)) > 0) {
 		if c, err = k.verify(ctx, b, c); err != nil {
 			return c, fmt.Errorf("it cannot verify its backups: %w", err)
 		}
 	}
-	plan := c.Expiry(self, k.duty.config.Keep)
+	plan := c.Expiry(self, keep)
 	if len(plan) == 0 {
 		return c, nil
 	}

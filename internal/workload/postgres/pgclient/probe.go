@@ -5,7 +5,6 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgconf"
-	"clusd/internal/workload/postgres/pgwal"
 )
 
 // Probe is what a server says of itself.
@@ -52,12 +51,12 @@ func (c *Session) Probe(ctx context.Context) (Probe, error) {
 		return Probe{}, err
 	}
 	p := Probe{
-		ID: row[0], Standby: row[1] == "t", Replayed: pgwal.ParseLSN(row[3]), Streaming: row[5] != "", Sent: pgwal.ParseLSN(row[5]),
+		ID: row[0], Standby: row[1] == "t", Replayed: postgres.ParseLSN(row[3]), Streaming: row[5] != "", Sent: postgres.ParseLSN(row[5]),
 		Paused: row[6] == "t", PendingRestart: row[7] == "t", Overridden: row[8] == "t", StandbyNames: row[9],
 		Starved: row[2] == "starved", Blocked: row[10] == "t", SoundRole: row[11] == "t", Superuser: row[12],
 	}
 	if p.Standby && row[2] != "" {
-		p.Position = max(p.Replayed, pgwal.ParseLSN(row[4]))
+		p.Position = max(p.Replayed, postgres.ParseLSN(row[4]))
 	}
 	return p, nil
 }

@@ -281,6 +281,20 @@ func makeReachable(path string) error {
 	return errors.Join(f.Chmod(0o755), f.Close(), atomicfile.SyncDir(filepath.Dir(path)))
 }
 
+// Size returns the bytes of the files below the directory that can be read.
+func (d Directory) Size() (bytes uint64) {
+	_ = filepath.WalkDir(d.path, func(_ string, entry fs.DirEntry, unread error) error { // it returns no error
+		if unread != nil {
+			return fs.SkipDir
+		}
+		if info, gone := entry.Info(); gone == nil && info.Mode().IsRegular() {
+			bytes += uint64(info.Size())
+		}
+		return nil
+	})
+	return bytes
+}
+
 // Room returns the bytes that PostgreSQL's account may still write there.
 func (d Directory) Room() (uint64, error) {
 	var s syscall.Statfs_t

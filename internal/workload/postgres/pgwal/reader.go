@@ -62,15 +62,18 @@ type reader struct {
 	pageStart    postgres.LSN
 
 	at, previous postgres.LSN // the next byte, and the start of the last record
+
+	// visit gets the header of each valid record, and the first bytes after that. It may be nil.
+	visit func(start postgres.LSN, header, data []byte)
 }
 
 // ReadEnd returns the end of the WAL that a server would replay, and makes that WAL durable.
 // replayed is how far a running server has got, or 0. It saves reading from the last checkpoint.
 func ReadEnd(ctx context.Context, d pgdata.Directory, control ControlFile, replayed postgres.LSN) (End, error) {
 	wal := pgdata.NewDirectory(filepath.Join(d.Path(), "pg_wal"), d.Owner())
-	segment, page := pgdata.ParseNumber(control["Bytes per WAL segment"]), pgdata.ParseNumber(control["WAL block size"])
-	if page < 1<<10 || page > 64<<10 || segment == 0 || segment > 1<<30 || segment%page != 0 {
-		return End{}, ErrNoWAL
+	segment, page, err := sizesOf(control)
+	if err != nil {
+		return End{}, err
 	}
 	h, err := NewestHistory(wal, control.Checkpoint().Timeline)
 	if err != nil {
@@ -92,11 +95,21 @@ func ReadEnd(ctx context.Context, d pgdata.Directory, control ControlFile, repla
 			return end, failed
 		}
 	}
-	end, err := r.walk(ctx, ParseLSN(control["Latest checkpoint's REDO location"]))
+	end, err := r.walk(ctx, postgres.ParseLSN(control["Latest checkpoint's REDO location"]))
 	if err == nil && (end.LSN <= control.Checkpoint().LSN || end.LSN < replayed) {
 		err = ErrNoWAL
 	}
 	return end, err
+}
+
+// sizesOf returns the bytes of a segment and of a page.
+func sizesOf(control ControlFile) (segment, page uint64, err error) {
+	segment, page = pgdata.ParseNumber(control["Bytes per WAL segment"]), pgdata.ParseNumber(control["WAL block size"])
+	pageFits, segmentFits := page >= 1<<10 && page <= 64<<10, segment != 0 && segment <= 1<<30
+	if !pageFits || !segmentFits || segment%page != 0 {
+		return 0, 0, ErrNoWAL
+	}
+	return segment, page, nil
 }
 
 // NewestHistory returns the newest history that includes a timeline.
@@ -163,11 +176,21 @@ func (r *reader) record(end *End) error {
 		return errEnd
 	}
 	var sum uint32
-	if err := r.read(postgres.LSN(length-recordHeader), func(b []byte) { sum = crc32.Update(sum, castagnoli, b) }); err != nil {
+	var data []byte
+	add := func(b []byte) {
+		sum = crc32.Update(sum, castagnoli, b)
+		if r.visit != nil {
+			data = append(data, b[:min(len(b), visitedBytes-len(data))]...)
+		}
+	}
+	if err := r.read(postgres.LSN(length-recordHeader), add); err != nil {
 		return err
 	}
 	if crc32.Update(sum, castagnoli, header[:20]) != order.Uint32(header[20:]) {
 		return errEnd
+	}
+	if r.visit != nil {
+		r.visit(start, header, data)
 	}
 	r.previous, r.at = start, roundUp(r.at, 8)
 	if switches := header[17] == 0 && header[16]&0xF0 == 0x40; switches {

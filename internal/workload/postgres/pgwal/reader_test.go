@@ -71,7 +71,7 @@ func endOf(t *testing.T, first, second []byte, fork, replayed postgres.LSN) (pos
 		}
 	}
 	if fork != 0 {
-		write("00000002.history", fmt.Appendf(nil, "1\t0/%X\treason\n", fork))
+		write("00000002.history", fmt.Appendf(nil, "1\t%s\treason\n", fork))
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -3,7 +3,6 @@ package pgwal
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"clusd/internal/api/postgres"
@@ -11,17 +10,6 @@ import (
 )
 
 // This file reads what PostgreSQL says about its WAL.
-
-// ParseLSN parses a position such as 0/16B3748. It returns 0 for other texts, such as a NULL.
-func ParseLSN(text string) postgres.LSN {
-	first, second, _ := strings.Cut(text, "/")
-	high, highErr := strconv.ParseUint(first, 16, 32)
-	low, lowErr := strconv.ParseUint(second, 16, 32)
-	if highErr != nil || lowErr != nil {
-		return 0
-	}
-	return postgres.LSN(high<<32 | low)
-}
 
 // RecordEnd returns a flushed position if it is the end of a record, and otherwise 0. PostgreSQL
 // flushes and sends up to the end of a record or of a page. The start of a page is left out too.
@@ -39,7 +27,7 @@ func SegmentStart(name string, size uint64) (start postgres.LSN, ok bool) {
 	if parts == nil {
 		return 0, false
 	}
-	return ParseLSN(parts[1]+"/0") + ParseLSN("0/"+parts[2])*postgres.LSN(size), true
+	return postgres.ParseLSN(parts[1]+"/0") + postgres.ParseLSN("0/"+parts[2])*postgres.LSN(size), true
 }
 
 // SegmentFile returns the name of the file of a segment.
@@ -65,7 +53,7 @@ func ParseHistory(timeline uint64, file string) History {
 	h := History{timeline, map[uint64]postgres.LSN{}}
 	for line := range strings.Lines(file) {
 		if fields := strings.Fields(line); len(fields) >= 2 && pgdata.ParseNumber(fields[0]) != 0 {
-			h.Ends[pgdata.ParseNumber(fields[0])] = ParseLSN(fields[1])
+			h.Ends[pgdata.ParseNumber(fields[0])] = postgres.ParseLSN(fields[1])
 		}
 	}
 	return h
@@ -119,12 +107,12 @@ func (c ControlFile) OfStandby() bool {
 
 // Checkpoint returns the start of the last checkpoint record.
 func (c ControlFile) Checkpoint() Point {
-	return Point{pgdata.ParseNumber(c["Latest checkpoint's TimeLineID"]), ParseLSN(c["Latest checkpoint location"])}
+	return Point{pgdata.ParseNumber(c["Latest checkpoint's TimeLineID"]), postgres.ParseLSN(c["Latest checkpoint location"])}
 }
 
 // Reached returns a point that the data files may reflect. The server may have got further.
 func (c ControlFile) Reached() Point {
-	p := Point{pgdata.ParseNumber(c["Min recovery ending loc's timeline"]), ParseLSN(c["Minimum recovery ending location"])}
+	p := Point{pgdata.ParseNumber(c["Min recovery ending loc's timeline"]), postgres.ParseLSN(c["Minimum recovery ending location"])}
 	if start := c.Checkpoint(); p.LSN <= start.LSN {
 		return Point{start.Timeline, start.LSN + 1}
 	}

@@ -8,12 +8,12 @@ import (
 
 func TestPositions(t *testing.T) {
 	for text, want := range map[string]postgres.LSN{"0/16B3748": 0x16B3748, "A/0": 0xA << 32, "": 0, "1": 0, "1/100000000": 0, "-1/0": 0} {
-		if got := ParseLSN(text); got != want {
-			t.Errorf("parseLSN(%q) = %X, want %X", text, got, want)
+		if got := postgres.ParseLSN(text); got != want {
+			t.Errorf("ParseLSN(%q) = %s, want %s", text, got, want)
 		}
 	}
 	if start, ok := SegmentStart("0000000300000002000000FF", 16<<20); !ok || start != 0x2FF000000 {
-		t.Errorf("the segment starts at %X, %v", start, ok)
+		t.Errorf("the segment starts at %s, %v", start, ok)
 	}
 	if _, ok := SegmentStart("00000003.history", 16<<20); ok {
 		t.Error("a history file counts as a segment")
@@ -64,7 +64,7 @@ func FuzzServerTexts(f *testing.F) {
 		if c, err := ParseControlFile(text); err == nil && c.Checkpoint().LSN == 0 {
 			t.Errorf("a control file without a checkpoint is accepted: %q", text)
 		}
-		if ParseHistory(7, text).Excludes(Point{7, ParseLSN(text)}) {
+		if ParseHistory(7, text).Excludes(Point{7, postgres.ParseLSN(text)}) {
 			t.Error("the primary's own timeline has diverged")
 		}
 		SegmentStart(text, 16<<20)

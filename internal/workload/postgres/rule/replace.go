@@ -25,16 +25,21 @@ type Replacement struct {
 	Action postgres.ReplaceAction `json:"action"`
 	Node   string                 `json:"node"` // that makes the new data, in lower case
 	Time   time.Time              `json:"time,omitzero"`
+	LSN    LSN                    `json:"lsn,omitempty"`
+	State  string                 `json:"state,omitempty"`  // whose backups a restore takes, or "" for those of the target
+	Member string                 `json:"member,omitempty"` // the ID of the directory to which an undo returns
 	Major  int                    `json:"major,omitempty"`
-	// Force accepts that a restore to the end of the archive lacks commits of the present data.
+	// Force accepts that a restore to the end of the archive lacks commits of the present data, or
+	// that the directory of an undo is not known to be complete.
 	Force bool `json:"force,omitempty"`
 }
 
 // Outcome says how the last Replacement has ended.
 type Outcome struct {
-	ID     string `json:"id"`
-	Fault  string `json:"fault,omitempty"`  // a clause; the data is as it was
-	Detail string `json:"detail,omitempty"` // a clause that describes the new data
+	ID     string                 `json:"id"`
+	Action postgres.ReplaceAction `json:"action,omitempty"` // "" if release 0.5.0 has written it
+	Fault  string                 `json:"fault,omitempty"`  // a clause; the data is as it was
+	Detail string                 `json:"detail,omitempty"` // a clause that describes the new data
 	// CancelledBy is the token of the request that has cancelled it.
 	CancelledBy string `json:"cancelledBy,omitempty"`
 }
@@ -45,6 +50,7 @@ type Data struct {
 	System string
 	Major  int
 	Epoch  string
+	Since  time.Time
 }
 
 // DecodeRecord parses a stored record. "" is the zero record.
@@ -60,7 +66,7 @@ func DecodeRecord(text string) (r Record, err error) {
 
 // Encode returns the stored form of a record.
 func (r Record) Encode() string {
-	text, _ := json.Marshal(r) //nolint:errchkjson // ParseRestoreTime limits the year of the only time
+	text, _ := json.Marshal(r) //nolint:errchkjson // ParseRestoreTime limits the year of the only time that a user gives
 	return string(text)
 }
 
@@ -77,7 +83,7 @@ func (r Record) Ordered(order Replacement) Record {
 
 // Abandoned returns the record after its replacement has failed. The present data stays.
 func (r Record) Abandoned(fault string) Record {
-	r.Outcome = &Outcome{ID: r.Replacement.ID, Fault: fault}
+	r.Outcome = &Outcome{ID: r.Replacement.ID, Action: r.Replacement.Action, Fault: fault}
 	r.Replacement = nil
 	r.Serial++
 	return r
@@ -93,29 +99,30 @@ func (r Record) Cancelled(token string) Record {
 // Replaced returns the record after its replacement has made new data. backedUp are the epochs of
 // the repository from which that was restored.
 func (r Record) Replaced(d Data, backedUp []string, detail string) Record {
-	next := r.nextEpoch(d, backedUp)
+	next := r.nextEpoch(d, r.Replacement.Action, backedUp)
 	next.Primary = d.Member
 	next.Term++ // Term 0 would allow the node to create the database
-	next.Outcome = &Outcome{ID: r.Replacement.ID, Detail: detail}
+	next.Outcome = &Outcome{ID: r.Replacement.ID, Action: r.Replacement.Action, Detail: detail}
+	next.Returned = r.Replacement.Action == postgres.Undo
 	next.Before = r.wayBack()
 	return next
 }
 
 // WithoutWayBack returns the record after the replaced data has been given up.
-func (r Record) WithoutWayBack() Record {
-	r.Before = nil
+func (r Record) WithoutWayBack(d Discard) Record {
+	r.Before, r.Past, r.Discarded = nil, nil, &d
 	r.Serial++
 	return r
 }
 
 // Forced returns the record that must be stored before an administrator's choice is promoted.
 func (r Record) Forced(d Data) Record {
-	next := r.nextEpoch(d, nil)
+	next := r.nextEpoch(d, postgres.ForcedPromotion, nil)
 	next.Outcome, next.Before = r.Outcome, r.Before
 	return next.Promoted(d.Member, Point{})
 }
 
-func (r Record) nextEpoch(d Data, backedUp []string) Record {
+func (r Record) nextEpoch(d Data, by postgres.ReplaceAction, backedUp []string) Record {
 	var earlier []string
 	for _, epoch := range slices.Concat(backedUp, r.Earlier, []string{r.Epoch}) {
 		if epoch != "" {
@@ -123,7 +130,10 @@ func (r Record) nextEpoch(d Data, backedUp []string) Record {
 			earlier = append(earlier, epoch)
 		}
 	}
-	return Record{System: d.System, Major: d.Major, Epoch: d.Epoch, Term: r.Term, Earlier: newest(earlier, maxEarlier)}
+	return Record{
+		System: d.System, Major: d.Major, Epoch: d.Epoch, Term: r.Term, Earlier: newest(earlier, maxEarlier),
+		Since: d.Since, Past: r.pastAfter(by, d.Since), Discarded: r.Discarded,
+	}
 }
 
 // wayBack returns as much of a record as HasAllAlone needs, or nil. Without Final, only the primary is

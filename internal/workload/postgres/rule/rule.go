@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"clusd/internal/api/postgres"
 )
@@ -66,6 +67,15 @@ type Record struct {
 	Outcome     *Outcome     `json:"outcome,omitempty"`
 	// Before says who had the data that was replaced last, until that is discarded.
 	Before *Record `json:"before,omitempty"`
+
+	// Release 0.5.0 drops the following fields too. That keeps more backups, and makes an undo ask
+	// for force.
+
+	Since     time.Time `json:"since,omitzero"`      // when a replacement or a forced promotion has begun the epoch
+	Past      []Past    `json:"past,omitempty"`      // the epochs that have ended since the last discard, the oldest first
+	Discarded *Discard  `json:"discarded,omitempty"` // the last one
+	// Returned says that an undo has named the data, and its subscriptions have yet to be disabled.
+	Returned bool `json:"returned,omitempty"`
 }
 
 // Promoted returns the record that must be stored before a member is promoted. end is that of the
