@@ -388,6 +388,10 @@ export async function restoreToTime(page: Page, database: string, seconds: strin
 }
 
 export async function restoreToEnd(page: Page, database: string) {
+  await button(card(page, database), "Earlier states").click();
+  await shows(page.getByRole("dialog"), "Not yet", "by restore", "since");
+  await inspectAll(page, "states");
+  await page.keyboard.press("Escape");
   await button(card(page, database), "Restore").click();
   await submit(page, "Continue");
   await confirmRestore(page, database);

@@ -1,7 +1,8 @@
-import { Ban, DatabaseBackup, History, RefreshCw, Settings } from "lucide-preact";
+import { Ban, DatabaseBackup, History, Layers, RefreshCw, Settings } from "lucide-preact";
 import { api, byId, call, RequestError } from "../api/client";
 import type { Schemas } from "../api/types";
 import { BackupSettingsDialog } from "../dialogs/BackupSettingsDialog";
+import { HistoryDialog } from "../dialogs/HistoryDialog";
 import { RestoreDialog } from "../dialogs/RestoreDialog";
 import { openDialog } from "../state/dialog";
 import { href } from "../state/route";
@@ -67,6 +68,13 @@ export function backupActions(name: string, loaded: Loaded<Schemas["DatabaseBack
       icon: Settings,
       main: true,
       run: () => openDialog(<BackupSettingsDialog name={name} stored={data} onSaved={reload} />),
+    },
+    {
+      label: "Earlier states",
+      icon: Layers,
+      main: true,
+      reads: true,
+      run: () => openDialog(<HistoryDialog name={name} />),
     },
     { label: "Refresh backups", icon: RefreshCw, main: true, reads: true, run: reload },
     on && { label: "Take a full backup", icon: DatabaseBackup, run: backUp(true) },

@@ -60,6 +60,7 @@ export function BackupSettingsDialog({ name, stored, onSaved }: Props) {
   const schedule = useSignal(stored?.schedule ?? "");
   const fullSchedule = useSignal(stored?.fullSchedule ?? "");
   const keep = useSignal(String(stored?.keep ?? ""));
+  const keepTime = useSignal(stored?.keepTime ?? "");
   const [passphrase, repeated] = [useSignal(""), useSignal("")];
   const force = useSignal(false);
   const s3 = useS3();
@@ -81,6 +82,7 @@ export function BackupSettingsDialog({ name, stored, onSaved }: Props) {
       schedule: changed(schedule.value, stored?.schedule),
       fullSchedule: changed(fullSchedule.value, stored?.fullSchedule),
       keep: keep.value.trim() ? Number(keep.value) : undefined,
+      keepTime: changed(keepTime.value, stored?.keepTime),
     };
     const params = { path: { id: name }, query: force.value ? { force: true } : {} };
     await call(api.PATCH("/postgresql/{id}/backups", { params, body }));
@@ -111,12 +113,20 @@ export function BackupSettingsDialog({ name, stored, onSaved }: Props) {
           value={fullSchedule}
         />
       </div>
-      <TextField
-        label="Full backups to keep"
-        help="Older backups are deleted."
-        placeholder={isFirst ? "2" : undefined}
-        value={keep}
-      />
+      <div class="pair">
+        <TextField
+          label="Full backups to keep"
+          help="Older backups are deleted."
+          placeholder={isFirst ? "2" : undefined}
+          value={keep}
+        />
+        <TextField
+          label="Time to keep"
+          help="How far back a restore must reach, such as 30d, or off."
+          placeholder={isFirst ? "off" : undefined}
+          value={keepTime}
+        />
+      </div>
       {moved && (
         <details>
           <summary>Encryption</summary>

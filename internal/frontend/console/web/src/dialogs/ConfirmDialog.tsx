@@ -1,5 +1,6 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
+import { useEffect, useRef } from "preact/hooks";
 import type { Forecast } from "../api/types";
 import { ForecastView } from "../parts/ForecastView";
 import { dialog } from "../state/dialog";
@@ -30,6 +31,13 @@ export function ConfirmDialog({ predict, final, onSubmit, children, ...rest }: P
     () => (acting.value && last.value) || (last.value = predict()),
   );
   const { forecast, warning } = loaded.data ?? {};
+  // The typed word covers only the forecast that was shown.
+  const shown = useRef<string | undefined>(undefined);
+  const effects = JSON.stringify(loaded.data);
+  useEffect(() => {
+    if (shown.current && effects && effects !== shown.current) typed.value = "";
+    shown.current = effects ?? shown.current;
+  }, [effects, typed]);
   const word = rest.confirm.toLowerCase();
   // A forecast that fails must not keep an administrator from acting.
   const blocked = !loaded.error && (!forecast || forecast.refused !== undefined);

@@ -33,7 +33,7 @@ function Confirmation({
       confirm="Restore"
       danger
       disabled={typed.value.trim().toLowerCase() !== name.toLowerCase()}
-      onSubmit={() => restore(request)}
+      onSubmit={() => restore({ ...request, basis: plan.basis })}
     >
       <Notice tone="warn">
         The database serves no clients during the restore.{" "}
