@@ -205,6 +205,9 @@ newest-postgresql: .cache/postgresql-18.6 ## install the newest PostgreSQL (micr
 	rm -rf .cache/postgresql .cache/postgresql-*
 	micromamba create -q -y -p $(CURDIR)/.cache/postgresql --override-channels -c conda-forge postgresql=$*
 	touch $@
+previous-postgresql: .cache/previous-postgresql/bin/postgres ## install PostgreSQL 17 (micromamba) in .cache, for the long tier
+.cache/previous-postgresql/bin/postgres:
+	micromamba create -q -y -p $(CURDIR)/.cache/previous-postgresql --override-channels -c conda-forge postgresql=17
 newest-pgbackrest: .cache/pgbackrest/bin/pgbackrest ## unpack the pgBackRest of Debian unstable in .cache, for the long tier
 .cache/pgbackrest/bin/pgbackrest:
 	.ci/install-newest-pgbackrest
@@ -228,5 +231,5 @@ help: ## print this list
 	printf '\nRun one suite of conformance (root; TAGS=long for all its tests)\n  make %s\n' '$(SUITES)'
 
 .PHONY: $(SUITES) apidiff bench bench-console bench-failover bench-migration bench-postgresql build conformance console console-check console-deps console-test costs counts cover cross deps \
-	fix fuzz fuzz-rpc generated help install lint manual mutants newest-pgbackrest newest-postgresql other-systems package package-test pending portable pwsh race-compile \
+	fix fuzz fuzz-rpc generated help install lint manual mutants newest-pgbackrest newest-postgresql other-systems package package-test pending portable previous-postgresql pwsh race-compile \
 	releases repeat run session smbtorture soak test test-long test-vm twin unit vet vuln witness-tools

@@ -14,6 +14,7 @@ preparations:
   - {name: console-deps, run: make console-deps, installs: true}
   - {name: tools, run: make -k witness-tools newest-postgresql pwsh, installs: true}
   - {name: newest-pgbackrest, run: make newest-pgbackrest, installs: true, needs: [deps]}
+  - {name: previous-postgresql, run: make previous-postgresql, installs: true, needs: [tools]}
   - {name: debian13-system, run: .ci/debian13 true, installs: true, needs: [deps]}
   - {name: build, run: make build}
   - {name: releases, run: make releases}
@@ -60,7 +61,7 @@ sets:
     tier: long
     tags: long
     packages: ["..."]
-    needs: [deps, console-deps, tools, newest-pgbackrest, build, releases]
+    needs: [deps, console-deps, tools, newest-pgbackrest, previous-postgresql, build, releases]
     env: &long-env [CLUSD_BIN=$ROOT/bin/clusd, MUTANTS=all, SMBTORTURE=all]
     flags: &long-flags [{packages: ["..."], flags: [-test.timeout=3h, -test.parallel=2]}]
   # These two run tests a second time, with the systemd and Samba of Debian 13.

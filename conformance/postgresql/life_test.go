@@ -181,6 +181,7 @@ func TestDataIsLost(t *testing.T) {
 		}
 		since = time.Now()
 		if deleted {
+			c.skipSilence()
 			c.must("resource", "rm", postgres.AddressName(name), "--yes")
 			c.must("clone", "rm", name, "--yes")
 			c.must("backup", "restore", archive, "--group", name, "--group", role, "--yes")

@@ -3,6 +3,7 @@
 package postgresql
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/conformance/internal/seen"
 	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
 )
@@ -46,16 +48,10 @@ func TestLogicalSlots(t *testing.T) {
 		rows := c.acknowledged.Since(began)
 		c.await(func() error {
 			content, err := os.ReadFile(file)
-			changes := string(content)
-			if strings.Contains(changes, ":-1\n") {
+			if strings.Contains(string(content), ":-1\n") {
 				t.Fatal("the consumer has a row that no standby had")
 			}
-			for _, row := range rows {
-				if !strings.Contains(changes, fmt.Sprintf("n[integer]:%d\n", row.Value)) {
-					return errors.Join(err, fmt.Errorf("the consumer lacks row %d", row.Value))
-				}
-			}
-			return nil
+			return errors.Join(err, checkConsumed(file, rows))
 		})
 	}
 	synchronized := func() {
@@ -146,4 +142,43 @@ func TestSlotsOverridden(t *testing.T) {
 	advice, _, _ = strings.Cut(advice, ")")
 	c.must(append(strings.Fields(advice), "--yes", "--wait")...)
 	c.awaitOutput("the failover slot feed is lost", "status")
+}
+
+// pg_upgrade needs each slot read to its end. A slot without a consumer is refused while the database
+// serves. A live consumer gets its time, although clients write on.
+func TestUpgradeWithConsumer(t *testing.T) {
+	previous, err := filepath.Abs("../../.cache/previous-postgresql/bin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	furnish := "mkdir -p /run/next; mount --bind -o ro '" + filepath.Dir(newestPrograms(t)) + "' /run/next\n"
+	c := start(t, options{nodes: 2, programs: previous, furnish: furnish}, parameters("wal_level=logical"))
+	c.must("clone", "set", name, "BinDirectory="+mountedPrograms+":/run/next/bin")
+	upgrade := []string{"postgres", "upgrade", name, "--to", "18", "--yes"}
+	c.check(c.query(floating, "SELECT pg_create_logical_replication_slot('feed', 'test_decoding')"))
+	began := time.Now()
+	c.commit()
+	unchanged := c.undisturbed(c.Members...)
+	c.await(func() error { return c.failsWith("has unread changes, and no consumer", upgrade...) })
+	unchanged()
+
+	file := c.consume()
+	c.await(func() error {
+		return c.expect(floating, "SELECT active FROM pg_replication_slots WHERE slot_name = 'feed'", "true")
+	})
+	c.must(upgrade...)
+	c.commit()
+	rows := c.acknowledged.Since(began)
+	c.await(func() error { return checkConsumed(file, rows) })
+	c.verify()
+}
+
+func checkConsumed(file string, rows []seen.Event) error {
+	changes, err := os.ReadFile(file)
+	for _, row := range rows {
+		if !bytes.Contains(changes, fmt.Appendf(nil, "n[integer]:%d\n", row.Value)) {
+			return errors.Join(err, fmt.Errorf("the consumer lacks row %d", row.Value))
+		}
+	}
+	return err
 }

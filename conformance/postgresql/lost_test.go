@@ -51,6 +51,7 @@ func (c *cluster) loseAllNodes() {
 	for _, m := range c.Members {
 		c.wipeMachine(m)
 	}
+	c.skipSilence()
 	first := c.Members[0]
 	_, err = first.Clusd("", "restore", "cluster", archive, "--identity", key, "--confirm", first.Name)
 	c.check(err, first.Service.Start())
@@ -64,6 +65,13 @@ func (c *cluster) loseAllNodes() {
 		c.check(err, m.Service.Start())
 	}
 	c.await(c.CheckVoters)
+}
+
+// skipSilence stands for the minutes that a real recovery takes. A restored database waits until the
+// last sign of life in its repository is old.
+func (c *cluster) skipSilence() {
+	c.tb.Helper()
+	c.check(os.RemoveAll(c.shared("clusd.alive")))
 }
 
 // archivedRows returns the rows that are acknowledged now, once the archive has them.
