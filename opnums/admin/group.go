@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"errors"
+	"iter"
 
 	"clusd/internal/api/reason"
 
@@ -182,9 +183,8 @@ func (s *Session) mayDeleteGroup(tx *registry.Tx, g *entry, members []*entry, fo
 	return nil
 }
 
-// forgetGroup removes a group from group sets, affinity rules and the dependencies of other groups.
-func (s *Session) forgetGroup(tx *registry.Tx, id string) error {
-	out := func(list []string) []string { return without(list, id) }
+// forgetGroup removes groups from group sets, affinity rules and the dependencies of other groups.
+func (s *Session) forgetGroup(tx *registry.Tx, ids ...string) error {
 	for _, from := range []struct {
 		class schema.Class
 		value string
@@ -197,17 +197,11 @@ func (s *Session) forgetGroup(tx *registry.Tx, id string) error {
 		if err != nil {
 			return err
 		}
-		candidates := cat.entries()
-		if from.class == schema.ClassGroupSet {
-			candidates = cat.linked(roleMember, id)
-		}
-		// Older nodes add a dependency without invalidating the catalog.
-		if from.class == schema.ClassGroup && s.db.AllKnow(registry.MaintenanceVersion) {
-			candidates = cat.dependents(id)
-		}
-		for e := range candidates {
-			if err := changeList(tx, e.key, from.value, out); err != nil {
-				return err
+		for _, id := range ids {
+			for e := range s.mayList(cat, from.class, id) {
+				if err := changeList(tx, e.key, from.value, func(list []string) []string { return without(list, id) }); err != nil {
+					return err
+				}
 			}
 		}
 		if err := schema.Touch(tx, from.class); err != nil {
@@ -227,6 +221,17 @@ func isCore(tx *registry.Tx, e *entry) (bool, error) {
 func (s *Session) dropObject(tx *registry.Tx, class schema.Class, e *entry) error {
 	s.deleted = append(s.deleted, e.name)
 	return tx.DeleteTree(registry.Root, class.Container()+`\`+e.id)
+}
+
+// mayList returns the objects of a catalog that may refer to a group.
+func (s *Session) mayList(cat *catalog, class schema.Class, group string) iter.Seq[*entry] {
+	switch {
+	case class == schema.ClassGroupSet:
+		return cat.linked(roleMember, group)
+	case class == schema.ClassGroup && s.db.AllKnow(registry.MaintenanceVersion):
+		return cat.dependents(group) // older nodes add a dependency without invalidating the catalog
+	}
+	return cat.entries()
 }
 
 // groupStateV2 converts the state of a group for version 2, which counts every resource and not

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"errors"
 	"net"
 	"net/netip"
 	"strings"
@@ -167,4 +168,20 @@ func (r *newReaders) storeOnline(tx *registry.Tx) error {
 	return r.each(func(o *newObject) error {
 		return tx.SetDWord(o.stored.Key, schema.ValPersistentState, schema.PersistentOnline)
 	})
+}
+
+// chooseReaders chooses the group with the address for readers, unless it has other resources.
+func (r *remover) chooseReaders(tx *registry.Tx, clone string) error {
+	g, err := r.lookup(tx, schema.ClassGroup, postgres.ReadersName(clone))
+	if errors.Is(err, win32.ErrGroupNotFound) {
+		return nil
+	}
+	if err != nil || len(g.members) != 1 || !contains(g.clones, clone) {
+		return err
+	}
+	members, err := r.membersByID(tx, g.members...)
+	if len(members) == 1 && (databaseRules{}).createdWith(g.name, members[0].entry) {
+		r.resources, r.groups = append(r.resources, members[0]), append(r.groups, g)
+	}
+	return err
 }

@@ -124,8 +124,12 @@ func (r *remover) stop() error {
 
 // delete writes the removal. It reads no catalog after its first step, because writes outdate them.
 func (r *remover) delete(tx *registry.Tx) error {
+	var groups []string
 	for _, g := range r.groups {
-		if err := r.forgetGroup(tx, g.id); err != nil {
+		groups = append(groups, g.id)
+	}
+	if groups != nil {
+		if err := r.forgetGroup(tx, groups...); err != nil {
 			return err
 		}
 	}

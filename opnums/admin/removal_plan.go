@@ -11,7 +11,6 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/internal/api/clones"
-	"clusd/internal/api/postgres"
 	"clusd/internal/api/removal"
 	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/clonestore"
@@ -236,22 +235,6 @@ func (r *remover) chooseDatabase(tx *registry.Tx, name string) error {
 		return err
 	}
 	return r.chooseClone(tx, c)
-}
-
-// chooseReaders chooses the group with the address for readers, unless it has other resources.
-func (r *remover) chooseReaders(tx *registry.Tx, clone string) error {
-	g, err := r.lookup(tx, schema.ClassGroup, postgres.ReadersName(clone))
-	if errors.Is(err, win32.ErrGroupNotFound) {
-		return nil
-	}
-	if err != nil || len(g.members) != 1 || !contains(g.clones, clone) {
-		return err
-	}
-	members, err := r.membersByID(tx, g.members...)
-	if len(members) == 1 && (databaseRules{}).createdWith(g.name, members[0].entry) {
-		r.resources, r.groups = append(r.resources, members[0]), append(r.groups, g)
-	}
-	return err
 }
 
 func hasEntry(list []*entry, e *entry) bool {
