@@ -44,7 +44,7 @@ func (l *link) probeFor(ctx context.Context, ip netip.Addr, sought senderTest, c
 	if err != nil {
 		return nil, fmt.Errorf("listen to ARP on %s: %w", l.name, err)
 	}
-	defer conn.Close() //nolint:errcheck // closing cannot lose sent packets
+	defer closeInBackground(conn)
 	for range count {
 		if err := l.sendARP(conn, arp.OperationRequest, netip.IPv4Unspecified(), ip); err != nil {
 			return nil, err
@@ -55,6 +55,12 @@ func (l *link) probeFor(ctx context.Context, ip netip.Addr, sought senderTest, c
 		}
 	}
 	return nil, nil
+}
+
+// closeInBackground closes a packet socket without waiting. The kernel ends that call only after an
+// RCU grace period, which on a busy machine can outlast the time for a suspension or a stop.
+func closeInBackground(conn *packet.Conn) {
+	go conn.Close() //nolint:errcheck // closing cannot lose sent packets
 }
 
 // awaitConflict reads ARP packets until one shows that another machine has or wants the address.
@@ -151,7 +157,7 @@ func (l *link) announce(ip netip.Addr) error {
 	if err != nil {
 		return fmt.Errorf("announce %s on %s: %w", ip, l.name, err)
 	}
-	defer conn.Close() //nolint:errcheck // closing cannot lose sent packets
+	defer closeInBackground(conn)
 	return errors.Join(l.sendARP(conn, arp.OperationRequest, ip, ip), l.sendARP(conn, arp.OperationReply, ip, ip))
 }
 

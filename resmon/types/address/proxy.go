@@ -89,7 +89,7 @@ func (l *link) survey(ctx context.Context, ips []netip.Addr) (answers, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen to ARP on %s: %w", l.name, err)
 	}
-	defer conn.Close() //nolint:errcheck // closing cannot lose sent packets
+	defer closeInBackground(conn)
 	found := answers{}
 	for round := 0; round < probeCount && ctx.Err() == nil; round++ {
 		for _, ip := range ips {
