@@ -65,7 +65,8 @@ const (
 
 // BenchmarkBesidePatroni measures both databases under pgbench. Each has its default timing, and a
 // disk for each member. No connection uses TLS. Each of ROUNDS rounds takes about four minutes.
-// With CASES=switchover it measures only the switchovers, in about one minute a round.
+// CASES=switchover measures only the switchovers, in about one minute a round. CASES=pgbench measures
+// only the rate of transactions.
 func BenchmarkBesidePatroni(b *testing.B) {
 	rounds := number(b, "ROUNDS", 3)
 	c := form(b, options{timing: timing.Standard, onDisk: true})
@@ -77,22 +78,28 @@ func BenchmarkBesidePatroni(b *testing.B) {
 	compare := func(what string, own, other []float64, target string) {
 		b.Logf("%s: clusd %.2f %.2f, Patroni %.2f %.2f, ratio %.2f, target %s", what, median(own), own, median(other), other, median(own)/median(other), target)
 	}
+	b.ReportMetric(0, "ns/op")
+	if os.Getenv("CASES") != "switchover" {
+		var rates [2][]float64
+		for _, i := range slices.Repeat([]int{0, 1, 1, 0}, rounds) { // so that a drift of the machine favors neither
+			out, err := both[i].pgbench(b.Context(), both[i].hosts(), "--no-vacuum", "--client=8", "--time=5")
+			c.check(err)
+			rates[i] = append(rates[i], figure(out, "tps = "))
+		}
+		compare("transactions per second", rates[0], rates[1], "at least 1")
+		b.ReportMetric(median(rates[0]), "tps")
+	}
+	if os.Getenv("CASES") == "pgbench" {
+		return
+	}
 	for _, scene := range []struct{ name, sql string }{{"switchover", "SELECT"}, {"switchover with 250 MB of dirty buffers", dirtyTable}} {
 		own, other := switchOver(b, both[0], rounds, scene.sql), switchOver(b, both[1], rounds, scene.sql)
 		compare(scene.name+", longest pause of commits in seconds", own.pause, other.pause, "at most 0.5")
 		compare(scene.name+", seconds from the request to the end of that pause", own.total, other.total, "none")
 	}
-	b.ReportMetric(0, "ns/op")
 	if os.Getenv("CASES") == "switchover" {
 		return
 	}
-	var rates [2][]float64
-	for _, i := range slices.Repeat([]int{0, 1, 1, 0}, rounds) { // so that a drift of the machine favors neither
-		out, err := both[i].pgbench(b.Context(), both[i].hosts(), "--no-vacuum", "--client=8", "--time=5")
-		c.check(err)
-		rates[i] = append(rates[i], figure(out, "tps = "))
-	}
-	compare("transactions per second", rates[0], rates[1], "at least 1")
 	ours, theirs := measure(b, both[0], rounds), measure(b, both[1], rounds)
 	compare("primary's node killed, seconds to the next commit", ours.failover, theirs.failover, "at most 0.2")
 	compare("old primary started, seconds to three members", ours.rejoin, theirs.rejoin, "at most 0.5")
@@ -117,7 +124,6 @@ func BenchmarkBesidePatroni(b *testing.B) {
 	}
 	b.Logf("one of two standbys lost, longest pause of commits in seconds: clusd %.2f %.2f, target under 1 s", median(pauses), pauses)
 	c.verify()
-	b.ReportMetric(median(rates[0]), "tps")
 	b.ReportMetric(median(ours.failover), "failover-s")
 }
 
