@@ -18,7 +18,7 @@ import (
 )
 
 // carryOutOrders plays the instance of the database pg until the test ends. An upgrade to
-// version 19 fails.
+// version 19 fails, and one to version 20 never ends.
 func (u *user) carryOutOrders() {
 	data := rule.Data{Member: rule.Member{Node: "n1"}, System: "1", Major: 15, Epoch: "e"}
 	step := func(tx *registry.Tx) error {
@@ -33,7 +33,7 @@ func (u *user) carryOutOrders() {
 			return err
 		case text == "":
 			r = r.Forced(data)
-		case r.Replacement == nil:
+		case r.Replacement == nil, r.Replacement.Major == 20:
 			return nil
 		case r.Replacement.Major == 19:
 			r = r.Abandoned("pg_upgrade has failed")
@@ -76,8 +76,12 @@ func TestDatabaseReplacement(t *testing.T) {
 	u.inert(409, post+"undo", "", "no data that a restore or an upgrade has replaced")
 	u.inert(200, post+"upgrade", `{"major":18,"check":true}`, "N1 upgrades from PostgreSQL 15 to 18")
 	u.want(409, post+"upgrade", `{"major":19}`, "pg_upgrade has failed")
+	u.inert(409, post+"cancel", "", "no restore, upgrade or undo under way")
+	u.want(504, post+"upgrade?wait=1", `{"major":20}`)
+	u.want(200, post+"cancel", "", "its upgrade is cancelled")
 	u.want(200, post+"upgrade", `{"major":18}`, "after the upgrade")
 	u.want(200, post+"restore", "", "after the restore")
+	u.as("reader").want(200, "GET /postgresql/pg/history", "", `"endedBy":"upgrade"`, `"endedBy":"restore"`, `"backups":1`)
 	u.want(200, post+"undo", "", "after the undo")
 	u.want(200, post+"discard", "", "N1:/d~kept")
 	u.inert(409, post+"undo", "", "no data that a restore or an upgrade has replaced")

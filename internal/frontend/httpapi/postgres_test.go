@@ -74,6 +74,16 @@ func (u *user) reportPrimary(r postgres.Report) {
 	}))
 }
 
+func TestDatabaseReaders(t *testing.T) {
+	t.Parallel()
+	u := simulatedDatabase(t)
+	const post, body = "POST /postgresql/pg/readers", `{"address":"10.0.0.52/24"}`
+	u.as("reader").want(403, post, body)
+	u.inert(400, post, `{"address":"ten"}`)
+	u.want(200, post, body)
+	u.want(200, "GET /groups/pg-readers", "")
+}
+
 func TestDatabaseSettings(t *testing.T) {
 	t.Parallel()
 	u := simulatedDatabase(t)
