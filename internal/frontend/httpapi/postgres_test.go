@@ -81,7 +81,7 @@ func TestDatabaseReaders(t *testing.T) {
 	u.as("reader").want(403, post, body)
 	u.inert(400, post, `{"address":"ten"}`)
 	u.want(200, post, body)
-	u.want(200, "GET /groups/pg-readers", "")
+	u.want(200, "GET /resources/pg-readers-address/properties", "", "10.0.0.52")
 }
 
 func TestDatabaseSettings(t *testing.T) {
