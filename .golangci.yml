@@ -293,6 +293,8 @@ linters:
       - linters: [forbidigo] # only replayed code must avoid the clock and randomness
         text: must be deterministic
         path-except: (^failover/[^/]+\.go$|^clusdb/(registry/)?(apply|command)[^/]*\.go$)
+      - linters: [staticcheck] # the recipients of released backups are X25519 keys
+        text: 'SA1019: filippo.io/age\.\w+X25519'
       - linters: [forbidigo, errcheck]
         path: _test\.go$
 issues: {max-same-issues: 0, max-issues-per-linter: 0}

@@ -30,10 +30,10 @@ RELEASE = $(shell cat conformance/compat/releases.txt)
 WEB := internal/frontend/console/web
 
 # Tools that are not part of the module.
-LINT := .cache/bin/golangci-lint-2.15.0
+LINT := .cache/bin/golangci-lint-2.16.0
 APIDIFF := .cache/bin/apidiff-0.0.0-20261211212107-2c960c75c82f
-NFPM := go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.43.0
-VULN := go run golang.org/x/vuln/cmd/govulncheck@v1.1.4
+NFPM := go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+VULN := go run golang.org/x/vuln/cmd/govulncheck@v1.11.0
 
 # TAGS chooses a tier of tests: system or long. TESTFLAGS are further flags for go test. The tests
 # detect hangs with their own timeouts, so -timeout is generous.
@@ -220,7 +220,7 @@ releases:
 	conformance/compat/build-releases
 console-deps: $(WEB)/node_modules/.package-lock.json
 $(WEB)/node_modules/.package-lock.json: $(WEB)/package-lock.json
-	command -v npm > /dev/null || { echo "the console's source needs Node.js 20.19 or later, with npm" >&2; exit 1; }
+	command -v npm > /dev/null || { echo "the console's source needs Node.js 26 or later, with npm" >&2; exit 1; }
 	npm --prefix $(WEB) ci --ignore-scripts --no-audit --no-fund
 .cache/bin/golangci-lint-%:
 	.ci/install-go-tool $@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint v$*

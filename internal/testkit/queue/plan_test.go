@@ -71,7 +71,7 @@ func enterSample(t *testing.T) {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	for path, text := range map[string]string{
-		"go.mod": "module sample\n\ngo 1.26\n", ".gitignore": "/.cache/\n/bin/\n", planFile: samplePlan, costsFile: "", skipsFile: "",
+		"go.mod": "module sample\n\ngo 1.27\n", ".gitignore": "/.cache/\n/bin/\n", planFile: samplePlan, costsFile: "", skipsFile: "",
 		"docs/guide.md": "good\n", "program": "true\n",
 		"unit/a_test.go": testFile("", "func TestA(*testing.T) {}", "func Testing() {}", "func FuzzB(f *testing.F) { f.Fuzz(func(*testing.T, int) {}) }",
 			"func Example() {\n// Output:\n}", "func Example_compiled() {}"),
