@@ -31,6 +31,10 @@ func parseRecipient(s string) (age.Recipient, error) {
 	if strings.Contains(strings.ToUpper(s), "AGE-SECRET-KEY-") {
 		return nil, errors.New("this is a private key: give the public key, which age-keygen -y prints")
 	}
+	// age cannot encrypt to both kinds of key at once, and earlier releases know only X25519.
+	if strings.HasPrefix(s, "age1pq1") {
+		return nil, errors.New("this is a post-quantum key, which clusd does not support: make a key with age-keygen -pq=false")
+	}
 	r, err := age.ParseX25519Recipient(s)
 	if err != nil {
 		return nil, errors.New("a recipient is a public key as age-keygen prints it: age1 and 58 more characters, the last 6 of which are a checksum")

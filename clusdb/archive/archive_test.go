@@ -148,6 +148,14 @@ func TestAuthenticate(t *testing.T) {
 	}
 }
 
+// age-keygen 1.4 makes a post-quantum key by default.
+func TestPostQuantumRecipientGetsAdvice(t *testing.T) {
+	id, _ := age.GenerateHybridIdentity()
+	if err := CheckRecipient(id.Recipient().String()); err == nil || !strings.Contains(err.Error(), "age-keygen -pq=false") {
+		t.Errorf("the error is %v", err)
+	}
+}
+
 func TestEncryptedFile(t *testing.T) {
 	id, _ := age.GenerateX25519Identity()
 	other, _ := age.GenerateX25519Identity()
