@@ -31,6 +31,7 @@ func TestMan(t *testing.T) {
 		pages++
 		plain := strings.ReplaceAll(string(text), `\-`, "-")
 		for _, part := range append(strings.Fields(cmd.LocalFlags().FlagUsages()), ".SH NAME") {
+			part = strings.TrimSuffix(part, "[=true|false]") // pflag's help adds that to a switch
 			if name, ok := strings.CutPrefix(part, "--"); ok && !strings.Contains(plain, "--"+name) {
 				t.Errorf("the page of %s does not have %s", cmd.CommandPath(), part)
 			}
