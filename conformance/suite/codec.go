@@ -10,8 +10,6 @@ import (
 // codecCases returns the cases in which the second client makes each change, and the suite's own
 // client checks the effect. Then both read the object. The cases read nothing that other cases or
 // clients are likely to change between the two reads.
-//
-// Names are ASCII, because go-msrpc sends a wrong length for other strings.
 func codecCases() []Case {
 	return []Case{
 		codecCase("nodes", compareNodes),
@@ -26,7 +24,7 @@ func codecCases() []Case {
 
 const (
 	absentName = Prefix + "absent"
-	sampleText = "é ж 名" // a property list is only bytes for the codec, so it may have any text
+	sampleText = "é ж 名"
 )
 
 func compareNodes(t *T, second *Session) {

@@ -23,7 +23,6 @@ import (
 // fault, and TestReferenceFaults shows the fault to be there:
 //
 //	fault of the library                        values compared
-//	a string's length counts bytes of UTF-8    ASCII only
 //	"" behind a unique pointer is sent as NULL  passed to it as "\x00", which it sends as ""
 //	DWORD_PTR takes 4 bytes in NDR64           below 2^32, so that the gap reads as the upper half
 //	LPCWSTR without [string] is sent without    passed to it with a NUL
@@ -53,10 +52,9 @@ func referenceCalls(client reflect.Type) map[uint16]referenceCall {
 }
 
 func TestReference(t *testing.T) {
-	ascii := rapid.StringOfN(rapid.Int32Range(1, 0x7f), 0, 12, -1)
 	eachReference(t, func(m *Method, version uint16, call referenceCall) {
 		t.Run(fmt.Sprintf("v%d/%s", version, m.API), rapid.MakeCheck(func(t *rapid.T) {
-			d := drawer{t: t, version: version, text: ascii}
+			d := drawer{t: t, version: version, text: anyText}
 			for _, syntax := range []ndr.Syntax{ndr.NDR20, ndr.NDR64} {
 				f := ndr.Format{Syntax: syntax, Version: version}
 				compare(t, f, d.newValue(m.In), call.in)
@@ -250,11 +248,6 @@ func TestReferenceFaults(t *testing.T) {
 		at     int    // where they differ
 		want   string // the correct bytes at that offset
 	}{
-		{
-			"length of a string in bytes of UTF-8", ndr.NDR20,
-			&SetClusterNameIn{"ÄÖ"}, &clusapi3.SetClusterNameRequest{NewClusterName: "ÄÖ"},
-			0, "03000000" + "00000000" + "03000000" + "c400d6000000",
-		},
 		{
 			"empty string as NULL", ndr.NDR20,
 			&GetResourceIDOut{}, &clusapi3.GetResourceIDResponse{},

@@ -14,7 +14,7 @@ import (
 // anyText generates the strings that NDR can carry: no NUL, no surrogates.
 var anyText = rapid.StringOfN(rapid.Rune().Filter(func(r rune) bool { return r != 0 && r != '\uFFFD' }), 0, 12, -1)
 
-// TestRoundTrip covers cases that go-msrpc cannot: arbitrary text and big-endian clients.
+// TestRoundTrip covers a case that go-msrpc cannot: big-endian clients.
 func TestRoundTrip(t *testing.T) {
 	eachStruct(func(m *Method, version uint16, prototype any) {
 		t.Run(reflect.TypeOf(prototype).Name(), rapid.MakeCheck(func(t *rapid.T) {

@@ -410,7 +410,7 @@ func receivedVariants() map[string]*evt.Variant {
 		"true":       variantOf(evt.VariantTypeBoolean, arm{Value: &evt.Variant_BooleanValue{BooleanValue: true}}),
 		"32":         variantOf(evt.VariantTypeUint32, arm{Value: &evt.Variant_Uint32Value{Uint32Value: 32}}),
 		"4294967296": variantOf(evt.VariantTypeUint64, arm{Value: &evt.Variant_Uint64Value{Uint64Value: 1 << 32}}),
-		"text":       textVariant("text"), // go-msrpc sends a wrong length unless it is ASCII
+		"téxt":       textVariant("téxt"),
 		guidText:     variantOf(evt.VariantTypeGUID, arm{Value: &evt.Variant_GUIDValue{GUIDValue: guid}}),
 
 		"false, true": variantOf(evt.VariantTypeBooleanArray, arm{Value: &evt.Variant_BooleanArray{BooleanArray: &evt.BooleanArray{Array: []bool{false, true}}}}),
