@@ -32,7 +32,7 @@ WEB := internal/frontend/console/web
 # Tools that are not part of the module.
 LINT := .cache/bin/golangci-lint-2.16.0
 APIDIFF := .cache/bin/apidiff-0.0.0-20261211212107-2c960c75c82f
-NFPM := go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+NFPM := go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 VULN := go run golang.org/x/vuln/cmd/govulncheck@v1.11.0
 
 # TAGS chooses a tier of tests: system or long. TESTFLAGS are further flags for go test. The tests
