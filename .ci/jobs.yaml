@@ -53,9 +53,6 @@ sets:
     needs: [deps]
     flags:
       - {packages: ["..."], flags: [-test.timeout=40m, -test.short]}
-      # In Go 1.26 the timers of a synctest bubble share one context of the race detector, which crashes
-      # when two threads run timers at once.
-      - &one-cpu {packages: [internal/testkit/clustersim, failover/engine, failover/detect], flags: [-test.cpu=1]}
 
   - name: long
     tier: long
@@ -84,7 +81,7 @@ sets:
     race: true
     packages: ["...", "!conformance/..."]
     needs: [deps, tools]
-    flags: [{packages: ["..."], flags: [-test.timeout=2h, -test.short]}, *one-cpu]
+    flags: [{packages: ["..."], flags: [-test.timeout=2h, -test.short]}]
   - name: race-clients # real clients against a node that has the race detector
     tier: long
     tags: system
