@@ -1,10 +1,12 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"clusd/msrpc/ndr"
@@ -40,6 +42,9 @@ type Target struct {
 	// Witness is the SharePath for a File Share Witness, which the run uses for a while. It is
 	// optional.
 	Witness string
+	// WitnessDisk names a Physical Disk resource without data, which the run makes the witness for a
+	// while. It is optional.
+	WitnessDisk string
 	// Quorum makes the node under test "lose" its quorum, "restart" its cluster service without one,
 	// and "regain" it. It is optional.
 	Quorum func(ctx context.Context, verb string) error
@@ -48,6 +53,17 @@ type Target struct {
 	// its link down) or "remove", which may be repeated. If Adapter is nil, networks are not
 	// changed.
 	Adapter func(ctx context.Context, verb string) error
+	// Network disturbs a network that the nodes can do without. "part" blocks the traffic between two
+	// nodes, and "halve" that between two halves of the nodes. "add" gives the spare node an adapter on
+	// a separate network. "heal" undoes all these, and may be repeated. It is optional.
+	Network func(ctx context.Context, verb string) error
+	// Cluster controls the cluster service. "restart" stops it on all nodes where it runs, and then
+	// starts it on all. "wipe" erases the cluster's state on the stopped spare node, so that it can
+	// join again. It is optional.
+	Cluster func(ctx context.Context, verb string) error
+	// DHCP asks the DHCP server of the network of Address. After "mark", the verbs "renewed" and
+	// "released" fail unless that happens to a lease within a few seconds. It is optional.
+	DHCP func(ctx context.Context, verb string) error
 	// Upgrade names a third-party resource type and the path of its binary on the node under test.
 	// It is optional.
 	Upgrade struct{ Type, Program string }
@@ -63,8 +79,13 @@ type Target struct {
 
 // expendable reports whether a run may disrupt the cluster.
 func (t *Target) expendable() bool {
-	return t.Disruptive || t.Spare != nil || t.Adapter != nil || t.Quorum != nil || t.GuestControl != nil
+	commands := []func(context.Context, string) error{t.Adapter, t.Quorum, t.GuestControl, t.Network, t.Cluster, t.DHCP}
+	hasCommand := slices.ContainsFunc(commands, func(c func(context.Context, string) error) bool { return c != nil })
+	return t.Disruptive || t.Spare != nil || hasCommand
 }
+
+// timeout returns the limit of each call and each wait.
+func (t *Target) timeout() time.Duration { return cmp.Or(t.Patience, timeout) }
 
 // Info is what a target reports about itself.
 type Info struct {
