@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 
+	"clusd/internal/host/dnsdomain"
 	"clusd/internal/testkit/sigstop"
 )
 
@@ -66,7 +67,8 @@ func (w *world) accountStates() {
 	w.replaceKeytab(w.staleKeys())
 	reports("an old key", core, " 4")
 	w.replaceKeytab(keysOf(keys))
-	reports("an empty keytab", core, "WORKGROUP CLUS1 CLUS1 1")
+	outside := "CLUS1." + dnsdomain.Local()
+	reports("an empty keytab", core, "WORKGROUP "+outside+" "+outside+" 1")
 	w.replaceKeytab(keys)
 
 	if err := sigstop.Send(-w.dc.Process.Pid); err != nil {

@@ -104,14 +104,8 @@ func clusterFullName(x *controlOp) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	r, err := x.coreName(x.tx)
-	if errors.Is(err, win32.ErrResourceNotFound) {
-		return name, nil
-	}
-	if err != nil {
-		return "", err
-	}
-	return x.qualified(x.tx, r, name)
+	suffix, err := shownSuffix(x.Session, x.tx, nil)
+	return withSuffix(name, suffix), err
 }
 
 // Answers of CHECK_VOTER (CLUSTER_QUORUM_VALUE, [MS-CMRP] 2.2.2.10).
@@ -335,15 +329,14 @@ func setDNSDomain(x *controlOp) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	const zone = "DnsZone"
-	if err = x.engine.Validate(r.kind, []registry.Value{{Name: zone, Type: registry.TypeSZ, Data: registry.EncodeSZ(suffix)}}); err != nil {
+	if err = x.engine.Validate(r.kind, []registry.Value{{Name: valDNSZone, Type: registry.TypeSZ, Data: registry.EncodeSZ(suffix)}}); err != nil {
 		return nil, refusef(win32.ErrInvalidParameter, "%w", err)
 	}
 	key, _, err := x.tx.CreateKey(r.key, schema.KeyParameters, nil)
 	if err != nil {
 		return nil, err
 	}
-	return nil, errors.Join(x.tx.SetString(key, zone, suffix), x.tx.SetString(key, schema.ValDNSSuffix, strings.TrimSuffix(suffix, ".")))
+	return nil, errors.Join(x.tx.SetString(key, valDNSZone, suffix), x.tx.SetString(key, schema.ValDNSSuffix, strings.TrimSuffix(suffix, ".")))
 }
 
 // ruleNames implements CLUSTER_ENUM_AFFINITY_RULE_NAMES.

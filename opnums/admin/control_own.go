@@ -332,7 +332,9 @@ func dnsName(x *controlOp) (string, error) {
 	if !netNameType(x.types.of(x.kind)) {
 		return "", win32.ErrInvalidFunction
 	}
-	return x.fullName(x.tx, x.entry)
+	label, errLabel := x.hostLabel(x.tx, x.entry)
+	suffix, err := shownSuffix(x.Session, x.tx, x.entry)
+	return withSuffix(label, suffix), errors.Join(errLabel, err)
 }
 
 // netName returns a private value of a Network Name resource, falling back to that of its type.
@@ -361,27 +363,18 @@ func (c *Cluster) shortName(tx *registry.Tx, r *entry) (string, error) {
 	return engine.NetBIOSName(name), err
 }
 
-// fullName returns the name under which a Network Name resource is registered in DNS.
-func (c *Cluster) fullName(tx *registry.Tx, r *entry) (string, error) {
+// hostLabel returns the first label of the DNS name of a Network Name resource.
+func (c *Cluster) hostLabel(tx *registry.Tx, r *entry) (string, error) {
 	name, err := c.netName(tx, r, schema.ValDNSName)
-	if err == nil && name == "" {
-		name, err = c.netName(tx, r, schema.ValName)
-	}
-	if err != nil || name == "" {
-		return "", err
-	}
-	return c.qualified(tx, r, name)
-}
-
-// qualified appends the DNS suffix of a Network Name resource to name, without a trailing dot. The
-// default is the domain of the machine account.
-func (c *Cluster) qualified(tx *registry.Tx, r *entry, name string) (string, error) {
-	suffix, err := c.netName(tx, r, schema.ValDNSSuffix)
-	if err == nil && suffix == "" {
-		suffix, err = c.accountDomain(tx)
-	}
-	if suffix = strings.TrimSuffix(suffix, "."); err != nil || suffix == "" {
+	if err != nil || name != "" {
 		return name, err
 	}
-	return name + "." + suffix, nil
+	return c.netName(tx, r, schema.ValName)
+}
+
+// fullName returns the name under which a Network Name resource is registered in DNS.
+func (c *Cluster) fullName(tx *registry.Tx, r *entry) (string, error) {
+	label, errLabel := c.hostLabel(tx, r)
+	suffix, err := c.configuredSuffix(tx, r)
+	return withSuffix(label, suffix), errors.Join(errLabel, err)
 }

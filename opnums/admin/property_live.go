@@ -57,7 +57,8 @@ func (in *inputs) value(name string) ([]byte, bool, error) {
 		data, err := p.Value(in)
 		return data, data != nil, err
 	}
-	return nil, false, nil
+	data, err := in.domainValue(name)
+	return data, data != nil, err
 }
 
 // has reports whether the type of the object has a computed property.

@@ -54,7 +54,7 @@ func (c *call) dnsDomain() (string, error) {
 
 func readComputer(c *call, _ row) (values, error) {
 	const standaloneServer, memberServer = 2, 3
-	domain, err := c.dnsDomain()
+	domain, err := c.Domain()
 	role := memberServer
 	if domain == "" {
 		role = standaloneServer
