@@ -173,7 +173,7 @@ func mute() []uint32 {
 		0x600c06, 0x600c0a, 0x600c0e, 0x600c12, 0x600c16, 0x200d45, 0x600d4a, // need a replicated disk or a file server
 		0x002115,           // utilization, which differs from call to call
 		0x200e81, 0x600e86, // need something to remove
-		0x200581,                                         // validation, which needs the probes of a real node
+		0x200581, 0x200585, // validations, which need the probes of a real node
 		0x600402, 0x600406, 0x6005c2, 0x600b0e, 0x402d86, // of nodes and groups
 		0x0020e1, 0x4020e6, // of cloud witnesses
 		0x200ad1, 0x600ad6, 0x600ada, 0x600ade, 0x00017a, 0x00031a, 0x00017e, 0x000181, 0xc0018a, 0x002121, // need a domain

@@ -77,6 +77,7 @@ on a node administers that node's cluster without a password.`,
 		a.historyCommand(), a.whatifCommand(), a.loginCommand(), a.logoutCommand(), a.clusterCommand(), a.regCommand(), a.depCommand(), a.manCommand(), a.plain(versionCommand()),
 	)
 	root.AddCommand(a.groupSetCommand(), a.cloneCommand(), a.affinityCommand(), a.faultDomainCommand(), a.checkpointCommand(), a.diskCommand(), a.backupCommand(), a.importCommand(), a.validateCommand())
+	root.AddCommand(a.windowsCommand())
 	root.AddCommand(a.postgresCommand(), a.fileServerCommand(), a.tokenCommand(), a.keysCommand(), a.alertCommand())
 	for _, n := range nouns() {
 		root.AddCommand(a.nounCommand(n))

@@ -12,7 +12,7 @@ var helpSections = []struct{ title, commands string }{
 	{"Daily work:", "application events group history incidents node status top why"},
 	{"Creating applications:", "apply clone disk export fileserver import postgres resource"},
 	{"Order and placement:", "affinity checkpoint dep faultdomain groupset"},
-	{"Checking and predicting:", "alert log validate whatif"},
+	{"Checking and predicting:", "alert log validate whatif windows"},
 	{"The cluster itself:", "backup cluster interface keys network quorum reg token type"},
 	{"This program:", "completion help login logout version"},
 }

@@ -30,23 +30,36 @@ The exit code is %d if a check fails or, with --strict, has a warning.`, exit.Un
 	}
 	cmd.Flags().BoolVar(&strict, "strict", false, "let warnings set the exit code too")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		format := a.format
-		if format == "html" { // no other command has this format
-			a.format = "table"
-		}
-		var r validation.Report
-		if err := a.run(cmd.Context(), func(c *client.Client) error { return runValidation(c, &r) }); err != nil {
-			return err
-		}
-		if err := printValidation(a.screen(cmd), format, &r); err != nil {
-			return err
-		}
-		if r.Status == validation.Error || strict && r.Status == validation.Warning {
-			return exit.Errorf(exit.Unhealthy, "validation failed")
-		}
-		return nil
+		return a.showReport(cmd, strict, "validation failed", func(c *client.Client) (*validation.Report, error) {
+			r := new(validation.Report)
+			return r, runValidation(c, r)
+		})
 	}
 	return cmd
+}
+
+// showReport prints the report that get returns. The error has the text failure if a check has failed
+// or, with strict, has a warning.
+func (a *app) showReport(cmd *cobra.Command, strict bool, failure string, get func(*client.Client) (*validation.Report, error)) error {
+	format := a.format
+	if format == "html" { // only reports have this format
+		a.format = "table"
+	}
+	var r *validation.Report
+	err := a.run(cmd.Context(), func(c *client.Client) (failed error) {
+		r, failed = get(c)
+		return failed
+	})
+	if err != nil {
+		return err
+	}
+	if err = printValidation(a.screen(cmd), format, r); err != nil {
+		return err
+	}
+	if r.Status == validation.Error || strict && r.Status == validation.Warning {
+		return exit.Errorf(exit.Unhealthy, "%s", failure)
+	}
+	return nil
 }
 
 func runValidation(c *client.Client, r *validation.Report) error {

@@ -28,6 +28,7 @@ func clusterControls() []controlRow {
 		serve(control.ListIncidents, listIncidents, nil),
 		explainType(),
 		serveList(control.Validate, (*Session).Validate),
+		serve(control.CheckWindows, checkWindows, nil),
 		serveRaw(control.ListObjects, listInBulk, nil).inTurn(),
 		serve(control.ListConcealed, listConcealed, nil),
 		serveRaw(control.CheckObjects, checkInBulk, nil).inTurn(),

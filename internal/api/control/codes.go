@@ -37,6 +37,7 @@ var (
 	ReadTopology      = JSON[None, *topology.Config]{Code: 0x07200541, Access: Read}
 	ChangeTopology    = JSON[topology.Change, None]{Code: 0x07600546, Access: All}
 	Validate          = JSON[None, *report.Report]{Code: 0x07200581, Access: All, Action: "validate the cluster"}
+	CheckWindows      = JSON[report.WindowsRequest, *report.Report]{Code: 0x07200585, Access: All, Action: "check the set-up for Windows"}
 	Health            = JSON[None, health.Report]{Code: 0x07200711, Access: Read}
 	ListConcealed     = JSON[bulk.Ref, []bulk.Concealed]{Code: 0x07200701, Access: Read}
 	CreateObjects     = JSON[bulk.CreateRequest, int]{Code: 0x07600732, Access: All} // returns the number of objects

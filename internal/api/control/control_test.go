@@ -66,6 +66,7 @@ func TestReleasedJSONCodesKeepNumberAndAccess(t *testing.T) {
 		0x07200541: {Row(ReadTopology), Read},
 		0x07600546: {Row(ChangeTopology), All},
 		0x07200581: {Row(Validate), All},
+		0x07200585: {Row(CheckWindows), All},
 		0x07600792: {Row(SetRelations), All},
 		0x072007d1: {Row(ListAttributes), Read},
 		0x076007d6: {Row(ChangeAttributes), All},

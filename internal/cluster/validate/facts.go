@@ -19,7 +19,8 @@ type Facts struct {
 	Names []Name // the names that clients use
 	Lease Lease
 
-	Claims Claims
+	Claims  Claims
+	Windows WindowsCluster // only for JudgeWindows
 
 	Addresses []Address
 	Servers   []Server
@@ -82,6 +83,7 @@ type Node struct {
 	Disk     Result[Disk]
 	Kerberos Result[Kerberos]
 	Programs Result[Programs]
+	Windows  Result[WindowsNode]
 }
 
 // Result is the outcome of one probe on one node. Both fields are empty if the probe was not run.

@@ -15,12 +15,14 @@ const (
 	maxMessage  = 600 // bytes
 )
 
-// checks lists the checks in the order of the report. Each returns the summary that applies if it
-// has found no problem.
-var checks = []struct {
+// check is one part of a report. run returns the summary that applies if it has found no problem.
+type check struct {
 	id, title string
 	run       func(*Facts, *findings) string
-}{
+}
+
+// checks lists the checks in the order of the report.
+var checks = []check{
 	{"nodes", "Nodes", checkNodes},
 	{"versions", "Versions", checkVersions},
 	{"clocks", "Clocks", checkClocks},
@@ -40,9 +42,13 @@ var checks = []struct {
 
 // Judge runs all checks on the facts.
 func Judge(f *Facts) *report.Report {
-	r := &report.Report{Cluster: f.Cluster, Node: f.Coordinator, Time: f.Time, Status: report.Pass}
 	f.verdict = assess(f)
-	for _, c := range checks {
+	return judge(f, checks)
+}
+
+func judge(f *Facts, list []check) *report.Report {
+	r := &report.Report{Cluster: f.Cluster, Node: f.Coordinator, Time: f.Time, Status: report.Pass}
+	for _, c := range list {
 		var out findings
 		showVerdict(f, c.id, &out)
 		summary := c.run(f, &out)

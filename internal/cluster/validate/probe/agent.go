@@ -41,6 +41,7 @@ type Config struct {
 	Dir      string // of the database
 	Basics   func() validate.Basics
 	Kerberos func(ctx context.Context, cluster string) validate.Kerberos
+	Windows  func(ctx context.Context, cluster string) validate.WindowsNode
 	FindType func(name string) (types.Info, error)
 	// AskType passes a control code to a type on this node.
 	AskType func(ctx context.Context, name string, code uint32, in []byte) (out []byte, status uint32, err error)
@@ -67,7 +68,7 @@ type question struct {
 	Kind    string            `json:"kind"` // always questionKind
 	Run     string            `json:"run"`
 	Step    string            `json:"step"`
-	Cluster string            `json:"cluster,omitempty"` // stepKerberos
+	Cluster string            `json:"cluster,omitempty"` // stepKerberos and stepWindows
 	Names   []string          `json:"names,omitempty"`   // stepNames
 	Targets []validate.Target `json:"targets,omitempty"` // stepPaths
 	Device  string            `json:"device,omitempty"`  // stepPower
@@ -88,6 +89,7 @@ const (
 	stepKerberos = "kerberos"
 	stepPrograms = "programs"
 	stepPower    = "power"
+	stepWindows  = "windows"
 )
 
 type answer[T any] struct {
@@ -200,6 +202,8 @@ func (a *Agent) probe(q *question) func(context.Context) (any, error) {
 		return func(ctx context.Context) (any, error) { return a.Kerberos(ctx, q.Cluster), nil }
 	case stepPrograms:
 		return func(ctx context.Context) (any, error) { return a.programs(ctx) }
+	case stepWindows:
+		return func(ctx context.Context) (any, error) { return a.Windows(ctx, q.Cluster), nil }
 	case stepPower:
 		return func(ctx context.Context) (any, error) { return a.power(ctx, q.Device, q.Node) }
 	}

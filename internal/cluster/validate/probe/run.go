@@ -32,6 +32,13 @@ type run struct {
 // Validate collects the facts of all nodes and judges them together with the health snapshot. A
 // node that cannot be asked becomes a finding. The error is ErrBusy while another validation runs.
 func (a *Agent) Validate(ctx context.Context, now *health.Snapshot) (*report.Report, error) {
+	return a.coordinate(ctx, now, (*run).collect, validate.Judge)
+}
+
+// coordinate reserves the cluster for one run, which collects facts and judges them.
+func (a *Agent) coordinate(
+	ctx context.Context, now *health.Snapshot, collect func(*run, context.Context), judge func(*validate.Facts) *report.Report,
+) (*report.Report, error) {
 	start := time.Now()
 	limited, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
@@ -44,12 +51,13 @@ func (a *Agent) Validate(ctx context.Context, now *health.Snapshot) (*report.Rep
 		return nil, err
 	}
 	defer release()
-	r.collect(limited)
+	r.collectBasics(limited)
+	collect(r, limited)
 	if err = ctx.Err(); err != nil {
 		return nil, err
 	}
 	r.facts.Time = start
-	result := validate.Judge(r.facts)
+	result := judge(r.facts)
 	result.Seconds = time.Since(start).Round(time.Millisecond).Seconds()
 	return result, nil
 }
@@ -84,8 +92,8 @@ func (r *run) askable() (list []*validate.Node) {
 	return list
 }
 
-// collect fills in the results of the nodes.
-func (r *run) collect(ctx context.Context) {
+// collectBasics fills in the basic facts and the clock of each node.
+func (r *run) collectBasics(ctx context.Context) {
 	var wg sync.WaitGroup
 	for _, n := range r.askable() {
 		wg.Go(func() {
@@ -95,6 +103,11 @@ func (r *run) collect(ctx context.Context) {
 		})
 	}
 	wg.Wait()
+}
+
+// collect fills in the other results of a validation.
+func (r *run) collect(ctx context.Context) {
+	var wg sync.WaitGroup
 	nodes, names := r.askable(), r.names()
 	for _, n := range nodes {
 		wg.Go(func() { n.Disk = ask[validate.Disk](ctx, r, n, question{Step: stepDisk}) })
