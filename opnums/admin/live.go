@@ -10,11 +10,16 @@ import (
 )
 
 // liveResource returns the live state of a resource. A resource that the engine has not seen yet is
-// offline.
+// offline. That includes every resource just after a start of the whole cluster, when a disk must
+// still report its maintenance mode.
 func (s *Session) liveResource(tx *registry.Tx, r *entry) (*failover.ResourceLive, error) {
 	live, err := s.engine.ViewResource(tx, r.id)
-	if live == nil {
-		live = &failover.ResourceLive{State: failover.ResourceOffline}
+	if live != nil {
+		return live, err
+	}
+	live = &failover.ResourceLive{State: failover.ResourceOffline}
+	if err == nil && storageType(s.types.of(r.kind)) {
+		live.Maintenance, err = s.storedMaintenance(tx, r)
 	}
 	return live, err
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -99,12 +100,42 @@ func (x *controlOp) namesInMaintenance(class schema.Class) ([]string, error) {
 	return names, nil
 }
 
-// inMaintenance reads the mode that the planner has stored for an object. Like the planner, it
-// ignores a value that is not a DWORD.
+// inMaintenance reports whether an object has a mode of its own.
 func inMaintenance(tx *registry.Tx, key registry.KeyID) (bool, error) {
+	mode, err := ownMaintenance(tx, key)
+	return mode != 0, err
+}
+
+// ownMaintenance reads the mode that the planner has stored for an object. Like the planner, it
+// ignores a value that is not a DWORD.
+func ownMaintenance(tx *registry.Tx, key registry.KeyID) (uint32, error) {
 	v, err := tx.Value(key, failover.ValueMaintenance)
 	if errors.Is(err, registry.ErrNotFound) {
-		return false, nil
+		return 0, nil
 	}
-	return v.Type == registry.TypeDWord && len(v.Data) == 4 && property.Number(v.Data) != 0, err
+	if err != nil || v.Type != registry.TypeDWord || len(v.Data) != 4 {
+		return 0, err
+	}
+	return binary.LittleEndian.Uint32(v.Data), nil
+}
+
+// storedMaintenance returns the mode that the planner will give to a resource that has no record
+// yet: its own, and those of its group and the cluster.
+func (s *Session) storedMaintenance(tx *registry.Tx, r *entry) (uint32, error) {
+	groups, err := s.catalog(tx, schema.ClassGroup)
+	if err != nil {
+		return 0, err
+	}
+	inherited := map[registry.KeyID]uint32{registry.Root: failover.MaintenanceCluster}
+	if g, ok := groups.holderOf(r.id); ok {
+		inherited[g.key] = failover.MaintenanceGroup
+	}
+	mode, err := ownMaintenance(tx, r.key)
+	for key, bit := range inherited {
+		on, failed := inMaintenance(tx, key)
+		if err = errors.Join(err, failed); on {
+			mode |= bit
+		}
+	}
+	return mode, err
 }
