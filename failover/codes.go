@@ -96,6 +96,16 @@ const (
 	FailbackPolicy    uint32 = 2
 )
 
+// Bits that limit a failback to some kinds of groups. They are added to the failback type, so that
+// a leader of release 0.5.0 refuses the request, and does not move all groups.
+const (
+	FailbackStorage      uint32 = 0x100 // groups that have only disks and pools
+	FailbackGuests       uint32 = 0x200 // groups that have a virtual machine
+	FailbackPinnedGuests uint32 = 0x400 // those of them that prefer the node to their owner
+
+	failbackKinds = FailbackStorage | FailbackGuests | FailbackPinnedGuests
+)
+
 // Win32 codes of replies.
 const (
 	CodeOK                   uint32 = 0

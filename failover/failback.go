@@ -2,6 +2,7 @@ package failover
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -114,10 +115,29 @@ func (s *State) windowOpens(c *GroupConfig) time.Duration {
 	return s.Now + time.Duration(minutes)*time.Minute
 }
 
+// isOfKinds reports whether a failback to node n that is limited to some kinds of groups includes a
+// group. 0 includes all groups.
+func (s *State) isOfKinds(g string, n, kinds uint32) bool {
+	if kinds == 0 {
+		return true
+	}
+	guest, storage := false, true
+	for _, r := range s.members(g) {
+		c := s.Config.Resources[r]
+		guest = guest || c.Guest
+		storage = storage && (strings.EqualFold(c.Type, "Physical Disk") || strings.EqualFold(c.Type, "Storage Pool"))
+	}
+	if guest {
+		return kinds&FailbackGuests != 0 || kinds&FailbackPinnedGuests != 0 && s.better(g, n)
+	}
+	return kinds&FailbackStorage != 0 && storage && len(s.members(g)) > 0
+}
+
 // resumeFailback moves groups to a resumed node ([MS-CMRP] 3.1.4.2.127). FailbackImmediate moves
 // the groups that were drained from it or prefer it, regardless of their settings. FailbackPolicy
 // moves the groups that prefer it and allow failback, at any hour, and the groups of paused nodes.
-func (s *State) resumeFailback(n, kind uint32) {
+// Only groups of the given kinds move.
+func (s *State) resumeFailback(n, kind, kinds uint32) {
 	for _, g := range s.index.groups {
 		c, l := s.Config.Groups[g], s.Live.Groups[g]
 		drained := l.DrainedBy == n
@@ -128,7 +148,7 @@ func (s *State) resumeFailback(n, kind uint32) {
 		var rule string
 		switch {
 		case l.Owner == n || l.Move != nil || !s.hostable(g, n) || !s.available(n) || s.crowds(g, n) || s.unreachable(g, n) != "":
-		case s.unready(g, n) != "":
+		case s.unready(g, n) != "" || !s.isOfKinds(g, n, kinds):
 		case kind == FailbackImmediate && (drained || s.better(g, n)):
 			rule = "the request asks for immediate failback"
 		case kind == FailbackPolicy && c.AutoFailback && (drained && rank(c, n) == rank(c, l.Owner) || s.better(g, n)):

@@ -137,8 +137,9 @@ func (s *State) otherActive(n uint32) bool {
 // resumeNode is ApiResumeNode(Ex), [MS-CMRP] 3.1.4.2.71 and 3.1.4.2.127.
 func (s *State) resumeNode(n uint32, r *Request) answer {
 	extended := r.Flags&ResumeEx != 0
+	failback, kinds := r.Value&^failbackKinds, r.Value&failbackKinds
 	if a, refused := refusal(
-		check{r.Value > FailbackPolicy, plain(CodeInvalidParameter, "unknown failback type")},
+		check{failback > FailbackPolicy, plain(CodeInvalidParameter, "unknown failback type")},
 		check{extended && !s.up(n), s.refuseAway(CodeNodeDown, n)},
 		check{extended && !s.Config.Nodes[n].Paused, plain(CodeNodeNotPaused, "node %q is not paused, so there is nothing to resume", s.nodeName(n))},
 	); refused {
@@ -150,13 +151,13 @@ func (s *State) resumeNode(n uint32, r *Request) answer {
 		l = s.editNode(n)
 		l.Drain, l.DrainTarget = DrainNone, NodeNone
 	}
-	if extended && r.Value == FailbackNone {
-		for _, g := range s.index.groups {
+	for _, g := range s.index.groups {
+		if extended && (failback == FailbackNone || !s.isOfKinds(g, n, kinds)) {
 			s.dropFailback(g, func(to uint32) bool { return to == n })
 		}
 	}
 	if s.up(n) {
-		s.resumeFailback(n, r.Value)
+		s.resumeFailback(n, failback, kinds)
 	}
 	return plain(CodeOK, "the node is resumed")
 }

@@ -134,6 +134,9 @@ func setField(f reflect.Value, key, value string) error {
 	case bool:
 		f.SetBool(value == "" || value == "1")
 	case string, migration.Kind:
+		if key == "type" { // a word of a script has no space
+			value = strings.ReplaceAll(value, "_", " ")
+		}
 		f.SetString(value)
 	case uint32:
 		n, err := number(value, key)

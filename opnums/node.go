@@ -2,8 +2,6 @@ package opnums
 
 import (
 	"clusd/clusdb/schema"
-	"clusd/internal/api/reason"
-	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -72,13 +70,10 @@ func resumeNode(c *call, _ *wire.ResumeNodeIn, _ *wire.ResumeNodeOut) error {
 	return c.session.ResumeNode(c.object(0))
 }
 
-// resumeNodeEx implements ApiResumeNodeEx ([MS-CMRP] 3.1.4.2.127). Newer clients use the reserved
-// flags to fail back only some kinds of groups, so ignoring them would move too many.
+// resumeNodeEx implements ApiResumeNodeEx ([MS-CMRP] 3.1.4.2.127). clusapi.h defines the flags that
+// the specification reserves.
 func resumeNodeEx(c *call, in *wire.ResumeNodeExIn, _ *wire.ResumeNodeExOut) error {
-	if in.FlagsReserved != 0 {
-		return reason.Errorf(win32.ErrInvalidParameter, "clusd does not implement the flags %#x of a resume: leave them out", in.FlagsReserved)
-	}
-	return c.session.ResumeNodeWithFailback(c.object(0), in.FailbackType)
+	return c.session.ResumeNodeWithFlags(c.object(0), in.FailbackType, in.FlagsReserved)
 }
 
 // evictNode implements ApiEvictNode ([MS-CMRP] 3.1.4.2.72).

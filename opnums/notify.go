@@ -127,16 +127,14 @@ func registryFlags(flags, events, subtree uint64) (uint64, bool) {
 	return flags &^ subtree, flags&subtree != 0
 }
 
-// addNotifyKey implements ApiAddNotifyKey ([MS-CMRP] 3.1.4.2.62).
+// addNotifyKey implements ApiAddNotifyKey ([MS-CMRP] 3.1.4.2.62). Like the filters of other objects,
+// it ignores the events that its object cannot have.
 func addNotifyKey(c *call, in *wire.AddNotifyKeyIn, _ *wire.AddNotifyKeyOut) error {
 	p, err := c.port(1)
 	if err != nil {
 		return err
 	}
-	if in.Filter&^uint32(notify.ChangeRegistry|notify.ChangeRegSubtree) != 0 {
-		return win32.ErrInvalidParameter
-	}
-	flags, deep := registryFlags(uint64(in.Filter), notify.ChangeRegistry, notify.ChangeRegSubtree)
+	flags, deep := registryFlags(uint64(in.Filter)&(notify.ChangeRegistry|notify.ChangeRegSubtree), notify.ChangeRegistry, notify.ChangeRegSubtree)
 	at := notify.Slot{Version: 1, Key: arg[key](c, 1).id, Subtree: deep || in.WatchSubTree != 0}
 	return c.watch(&notify.Filter{Port: p, Key: in.NotifyKey, Slots: notify.SlotsOf(at, flags)})
 }

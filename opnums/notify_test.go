@@ -416,7 +416,7 @@ func TestNotifyWrongFilters(t *testing.T) {
 		}, 0},
 		{"port of version 1", func(in *wire.AddNotifyV2In) { in.Notify = h1 }, win32.ErrInvalidParameter},
 		{"version", func(in *wire.AddNotifyV2In) { in.Version = 1 }, win32.ErrInvalidParameter},
-		{"flags", func(in *wire.AddNotifyV2In) { in.Filter.FilterFlags = 0x200 }, win32.ErrInvalidParameter},
+		{"flags", func(in *wire.AddNotifyV2In) { in.Filter.FilterFlags = 0x400 }, win32.ErrInvalidParameter},
 		{"type", func(in *wire.AddNotifyV2In) { in.Filter.ObjectType = 99 }, win32.ErrInvalidParameter},
 		{"other type", func(in *wire.AddNotifyV2In) { in.Filter.ObjectType = uint32(notify.TypeResource) }, win32.ErrInvalidParameter},
 		{"cluster for a group", func(in *wire.AddNotifyV2In) { in.Object = wire.HGeneric(cluster) }, win32.ErrInvalidParameter},
@@ -429,7 +429,7 @@ func TestNotifyWrongFilters(t *testing.T) {
 	typ := wire.AddNotifyResourceTypeV2In{Notify: h2, Filter: notify.V2TypeOwners, TypeName: "No Such Type", Version: 2}
 	wantStatus(t, "no such type", must[wire.AddNotifyResourceTypeV2Out](t, c, 155, typ).Status, win32.ErrClusterResourceTypeNotFound)
 	key := wire.AddNotifyKeyIn{Notify: h1, Key: c.rootKey(t), Filter: notify.ChangeGroupState}
-	wantStatus(t, "group events of a key", must[wire.AddNotifyKeyOut](t, c, 61, key).Status, win32.ErrInvalidParameter)
+	wantStatus(t, "group events of a key", must[wire.AddNotifyKeyOut](t, c, 61, key).Status, 0)
 }
 
 // What is gone when a client asks for its events would never have any.

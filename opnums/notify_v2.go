@@ -25,14 +25,14 @@ func addNotifyV2(c *call, in *wire.AddNotifyV2In, _ *wire.AddNotifyV2Out) error 
 	}
 	typ := notify.ObjectType(in.Filter.ObjectType)
 	allowed, known := notify.Filterable(typ)
-	if !known || in.Version != notifyVersion || in.Filter.FilterFlags&^allowed != 0 {
+	flags, deep := in.Filter.FilterFlags&^notify.Ignorable(typ), false
+	if !known || in.Version != notifyVersion || flags&^allowed != 0 {
 		return win32.ErrInvalidParameter
 	}
 	at, err := target(c.args[1], typ, in.TargetedAtObject != 0)
 	if err != nil {
 		return err
 	}
-	flags, deep := in.Filter.FilterFlags, false
 	if typ == notify.TypeRegistry {
 		flags, deep = registryFlags(flags, allowed&^notify.V2RegSubtree, notify.V2RegSubtree)
 		if at == notify.EveryObject {
@@ -52,7 +52,8 @@ func target(obj any, typ notify.ObjectType, aimed bool) (registry.KeyID, error) 
 			return notify.EveryObject, nil
 		}
 		switch typ { //nolint:exhaustive // the other types have their own handles
-		case notify.TypeCluster, notify.TypeQuorum, notify.TypeResourceType, notify.TypeSharedVolume, notify.TypeSpacePort, notify.TypeUpgrade:
+		case notify.TypeCluster, notify.TypeQuorum, notify.TypeResourceType, notify.TypeSharedVolume, notify.TypeSpacePort, notify.TypeUpgrade,
+			notify.TypeAffinityRule, notify.TypeFaultDomain:
 			return notify.EveryObject, nil
 		}
 	case *key:

@@ -52,6 +52,10 @@ const terminalState = 0x400
 // server ignore many of them. Package admin notes the arguments that other front ends have too.
 func (c *call) noteUnknown(request any) {
 	switch in := request.(type) {
+	case *wire.CreateEnumIn:
+		c.noteEnumType(in.Type & admin.EnumCapacityNode)
+	case *wire.CreateEnumExIn:
+		c.noteEnumType(in.Type & admin.EnumCapacityNode)
 	case *wire.CreateGroupResourceEnumIn:
 		c.noteEnumType(in.Type &^ (admin.EnumContains | admin.EnumPreferredOwners))
 	case *wire.CreateResTypeEnumIn:
@@ -67,8 +71,6 @@ func (c *call) noteUnknown(request any) {
 		if in.Drain == 0 {
 			c.noteFlags(uint64(in.PauseFlags &^ admin.DrainFlags))
 		}
-	case *wire.ResumeNodeExIn:
-		c.noteFlags(uint64(in.FlagsReserved))
 	case *wire.CancelClusterGroupOperationIn:
 		c.noteFlags(uint64(in.CancelFlags))
 	case *wire.AddGroupToGroupSetExIn:
@@ -89,10 +91,12 @@ func (c *call) noteUnknown(request any) {
 		if !storable(in.Type, c.rpc.Format.Version) {
 			c.notes.Addf(refusal.Type, "value type %d", in.Type)
 		}
-	case *wire.AddNotifyV2In: // a refusal would cost the client its other events
-		if notify.ObjectType(in.Filter.ObjectType) == notify.TypeResource && in.Filter.FilterFlags&terminalState != 0 {
-			c.notes.Addf(refusal.Flag, "flags %#x of object type %d, an event that is never sent", terminalState, notify.TypeResource)
-		}
+	case *wire.AddNotifyKeyIn:
+		c.noteFlags(uint64(in.Filter) &^ (notify.ChangeRegistry | notify.ChangeRegSubtree))
+	case *wire.AddNotifyV2In:
+		c.noteFilter(notify.ObjectType(in.Filter.ObjectType), in.Filter.FilterFlags, in.Version)
+	case *wire.AddNotifyResourceTypeV2In:
+		c.noteFilter(notify.TypeResourceType, in.Filter, in.Version)
 	case *wire.ChangeCsvStateIn:
 		c.notes.Addf(refusal.Type, "shared volume state %d", in.State)
 	case *wire.ChangeCsvStateExIn:
@@ -117,12 +121,6 @@ func (c *call) noteInvalid(request any) {
 		c.noteSelection(schema.ClassGroup, in.Properties, in.RoProperties)
 	case *wire.CreateResourceEnumIn:
 		c.noteSelection(schema.ClassResource, in.Properties, in.RoProperties)
-	case *wire.AddNotifyKeyIn:
-		c.noteFlags(uint64(in.Filter) &^ (notify.ChangeRegistry | notify.ChangeRegSubtree))
-	case *wire.AddNotifyV2In:
-		c.noteFilter(notify.ObjectType(in.Filter.ObjectType), in.Filter.FilterFlags, in.Version)
-	case *wire.AddNotifyResourceTypeV2In:
-		c.noteFilter(notify.TypeResourceType, in.Filter, in.Version)
 	}
 }
 
@@ -157,6 +155,9 @@ func (c *call) noteFilter(object notify.ObjectType, flags uint64, version uint32
 		c.notes.Addf(refusal.Type, "object type %d with flags %#x", object, flags)
 	} else if flags&^allowed != 0 {
 		c.notes.Addf(refusal.Flag, "flags %#x of object type %d", flags&^allowed, object)
+	}
+	if object == notify.TypeResource && flags&terminalState != 0 {
+		c.notes.Addf(refusal.Flag, "flags %#x of object type %d, an event that is never sent", terminalState, object)
 	}
 	if version != notifyVersion {
 		c.notes.Addf(refusal.Type, "version %d", version)

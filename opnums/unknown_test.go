@@ -46,11 +46,11 @@ func TestUnknownArgumentsAreReported(t *testing.T) {
 		}
 	}
 	check(7, &wire.CreateEnumIn{Type: 0x3f}, 0)
-	check(7, &wire.CreateEnumIn{Type: 0x10000000}, invalid, "type CreateEnum: enumeration type 0x10000000")
+	check(7, &wire.CreateEnumIn{Type: 0x08000000}, invalid, "type CreateEnum: enumeration type 0x8000000")
 	check(53, &wire.CreateGroupResourceEnumIn{Group: g, Type: 0x41}, 0, "type CreateGroupResourceEnum: enumeration type 0x40")
 	check(103, &wire.CreateResTypeEnumIn{TypeName: "Toaster", Type: 1}, win32.ErrClusterResourceTypeNotFound,
 		"type CreateResTypeEnum: resource type Toaster")
-	check(138, filter(16, 1), invalid, "type AddNotifyV2: object type 16 with flags 0x1")
+	check(138, filter(18, 1), invalid, "type AddNotifyV2: object type 18 with flags 0x1")
 	check(138, filter(2, 0x10001), invalid, "flag AddNotifyV2: flags 0x10000 of object type 2")
 	check(130, &wire.OnlineGroupExIn{Group: g, OnlineFlags: 0x100}, invalid, "flag OnlineGroupEx: flags 0x100")
 	check(146, &wire.RestartResourceIn{Resource: r, Flags: 2}, 0, "flag RestartResource: flags 0x2")
@@ -67,10 +67,10 @@ func TestUnknownArgumentsAreReported(t *testing.T) {
 			t.Errorf("the node is in state %d, want %d", got, want)
 		}
 	}
-	check(126, &wire.PauseNodeExIn{Node: w.node, Drain: 1, PauseFlags: 5}, invalid, "flag PauseNodeEx: flags 0x4")
+	check(126, &wire.PauseNodeExIn{Node: w.node, Drain: 1, PauseFlags: 9}, invalid, "flag PauseNodeEx: flags 0x8")
 	wantNode(admin.NodeUp)
 	check(126, &wire.PauseNodeExIn{Node: w.node, PauseFlags: 2}, 0, "flag PauseNodeEx: flags 0x2")
-	check(128, &wire.ResumeNodeExIn{Node: w.node, FailbackType: 1, FlagsReserved: 2}, invalid, "flag ResumeNodeEx: flags 0x2")
+	check(128, &wire.ResumeNodeExIn{Node: w.node, FailbackType: 1, FlagsReserved: 0x12}, invalid, "flag ResumeNodeEx: flags 0x10")
 	check(128, &wire.ResumeNodeExIn{Node: w.node, FailbackType: 3}, invalid, "type ResumeNodeEx: failback type 3")
 	wantNode(admin.NodePaused)
 

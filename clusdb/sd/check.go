@@ -11,6 +11,7 @@ const (
 	ReadControl          Mask = 0x00020000
 	WriteDAC             Mask = 0x00040000
 	WriteOwner           Mask = 0x00080000
+	synchronize          Mask = 0x00100000 // no object of a cluster can be waited for, so it grants nothing
 	AccessSystemSecurity Mask = 0x01000000
 	MaximumAllowed       Mask = 0x02000000
 	GenericAll           Mask = 0x10000000
@@ -48,13 +49,13 @@ type Mapping struct {
 
 // KeyMapping returns the mapping for registry keys.
 func KeyMapping() Mapping {
-	return Mapping{Read: KeyRead, Write: KeyWrite, Execute: KeyRead, All: KeyAllAccess, Ignore: KeyWow64}
+	return Mapping{Read: KeyRead, Write: KeyWrite, Execute: KeyRead, All: KeyAllAccess, Ignore: KeyWow64 | synchronize}
 }
 
 // ClusterMapping returns the mapping for the cluster itself ([MS-CMRP] 3.1.4.2.117). Every generic
 // right except GENERIC_READ maps to Read and Change.
 func ClusterMapping() Mapping {
-	return Mapping{Read: ClusterRead, Write: ClusterAll, Execute: ClusterAll, All: ClusterAll}
+	return Mapping{Read: ClusterRead, Write: ClusterAll, Execute: ClusterAll, All: ClusterAll, Ignore: synchronize}
 }
 
 // mapped replaces the generic bits of m with the specific rights that they stand for.

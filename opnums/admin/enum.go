@@ -17,7 +17,8 @@ const (
 	EnumGroup             = 0x00000008
 	EnumNetwork           = 0x00000010
 	EnumNetInterface      = 0x00000020
-	EnumSharedVolumeGroup = 0x20000000 // not combinable; only in clusapi.h, for all personas
+	EnumCapacityNode      = 0x10000000 // only in clusapi.h, for all personas; clusd has none
+	EnumSharedVolumeGroup = 0x20000000 // likewise
 	EnumSharedVolume      = 0x40000000 // not combinable
 	EnumInternalNetwork   = 0x80000000 // not combinable
 
@@ -99,7 +100,8 @@ func (s *Session) Enum(kinds uint32) (e Enumeration, err error) {
 			return e, err
 		}
 	}
-	if kinds == 0 || kinds&^EnumCombinable != 0 && kinds != EnumSharedVolumeGroup && kinds != EnumSharedVolume && kinds != EnumInternalNetwork {
+	combined := kinds != 0 && kinds&^(EnumCombinable|EnumCapacityNode|EnumSharedVolumeGroup) == 0
+	if !combined && kinds != EnumSharedVolume && kinds != EnumInternalNetwork {
 		return e, win32.ErrInvalidParameter
 	}
 	err = s.View(func(tx *registry.Tx) (err error) {
@@ -114,7 +116,7 @@ func (s *Session) Enum(kinds uint32) (e Enumeration, err error) {
 			{EnumNetwork, schema.ClassNetwork},
 			{EnumNetInterface, schema.ClassNetInterface},
 			{EnumInternalNetwork, schema.ClassNetwork},
-		} { // there are no shared volumes
+		} { // there are no shared volumes or capacity nodes
 			if kinds&k.bit == 0 {
 				continue
 			}

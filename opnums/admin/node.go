@@ -95,24 +95,73 @@ func (s *Session) DrainNodeTo(node, target Object, flags uint32) error {
 // DrainFlags are the flags of a drain that clusd carries out.
 const DrainFlags = failover.PauseRemainOnMoveError
 
+// The flags of a drain that only clusapi.h defines. clusd ignores them: no group is placed on a
+// paused node anyway, and NodeDrainStatus shows a drain that has failed.
+const (
+	drainAvoidsPlacement = 0x2 // CLUSAPI_NODE_AVOID_PLACEMENT
+	drainRetries         = 0x4 // CLUSAPI_NODE_PAUSE_RETRY_DRAIN_ON_FAILURE
+)
+
 func (s *Session) drain(flags uint32, nodes ...Object) error {
 	if err := s.requireAll(nodes...); err != nil {
 		return err
 	}
-	if unknown := flags &^ DrainFlags; unknown != 0 {
-		s.noteFlags(unknown)
+	s.noteFlags(flags &^ DrainFlags)
+	if unknown := flags &^ (DrainFlags | drainAvoidsPlacement | drainRetries); unknown != 0 {
 		return refusef(win32.ErrInvalidParameter, "clusd does not implement the flags %#x of a drain: leave them out", unknown)
 	}
 	if err := s.checkNoReplacement(nodes[0]); err != nil {
 		return err
 	}
-	return s.request(failover.Request{Kind: failover.RequestPauseNode, Drain: true, Flags: flags}, nodes...)
+	return s.request(failover.Request{Kind: failover.RequestPauseNode, Drain: true, Flags: flags & DrainFlags}, nodes...)
 }
 
 // ResumeNodeWithFailback resumes a node that is up. failback is a
 // CLUSTER_NODE_RESUME_FAILBACK_TYPE and says whether the drained groups return.
 func (s *Session) ResumeNodeWithFailback(node Object, failback uint32) error {
+	return s.ResumeNodeWithFlags(node, failback, 0)
+}
+
+// The flags of a resume, which only clusapi.h defines.
+const (
+	resumeStorage      = 0x1 // CLUSAPI_NODE_RESUME_FAILBACK_STORAGE
+	resumeGuests       = 0x2 // CLUSAPI_NODE_RESUME_FAILBACK_VMS
+	resumePinnedGuests = 0x4 // CLUSAPI_NODE_RESUME_FAILBACK_PINNED_VMS_ONLY
+	resumeForcefully   = 0x8 // CLUSAPI_NODE_RESUME_FAILBACK_VMS_FORCEFULLY; clusd forces no move
+)
+
+// ResumeNodeWithFlags is ResumeNodeWithFailback for only the kinds of groups that the flags name.
+// The flags are the CLUSAPI_NODE_RESUME_FAILBACK constants, and 0 means all groups.
+func (s *Session) ResumeNodeWithFlags(node Object, failback, flags uint32) error {
+	if err := s.requireAll(node); err != nil {
+		return err
+	}
+	s.noteFlags(flags &^ (resumeStorage | resumeGuests))
+	if unknown := flags &^ (resumeStorage | resumeGuests | resumePinnedGuests | resumeForcefully); unknown != 0 {
+		return refusef(win32.ErrInvalidParameter, "clusd does not implement the flags %#x of a resume: leave them out", unknown)
+	}
+	if failback > failover.FailbackPolicy {
+		s.noteType("failback type", failback)
+		return refusef(win32.ErrInvalidParameter, "unknown failback type")
+	}
+	if failback != failover.FailbackNone {
+		failback |= failbackKinds(flags)
+	}
 	return s.request(failover.Request{Kind: failover.RequestResumeNode, Flags: failover.ResumeEx, Value: failback}, node)
+}
+
+// failbackKinds converts the flags of a resume to the planner's bits.
+func failbackKinds(flags uint32) (kinds uint32) {
+	if flags&resumeStorage != 0 {
+		kinds = failover.FailbackStorage
+	}
+	switch {
+	case flags&resumePinnedGuests != 0:
+		kinds |= failover.FailbackPinnedGuests
+	case flags&(resumeGuests|resumeForcefully) != 0:
+		kinds |= failover.FailbackGuests
+	}
+	return kinds
 }
 
 // node returns the current record of a node. It fails if the node was evicted after it was opened.

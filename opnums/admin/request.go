@@ -45,11 +45,7 @@ func (s *Session) request(r failover.Request, objects ...Object) error {
 		return err
 	}
 	err := s.do(r)
-	switch {
-	case !errors.Is(err, win32.ErrInvalidParameter):
-	case r.Kind == failover.RequestResumeNode:
-		s.noteType("failback type", r.Value)
-	default:
+	if errors.Is(err, win32.ErrInvalidParameter) && r.Kind != failover.RequestResumeNode {
 		s.noteFlags(r.Flags)
 	}
 	return err

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"encoding/binary"
+	"math"
 
 	"clusd/clusdb/registry"
 	"clusd/opnums/property"
@@ -26,6 +27,12 @@ const (
 	TypeSpacePort    ObjectType = 11
 	TypeUpgrade      ObjectType = 12
 	TypeGroupSet     ObjectType = 13
+)
+
+// The types that only clusapi.h defines. It defines no events for them.
+const (
+	TypeAffinityRule ObjectType = 16
+	TypeFaultDomain  ObjectType = 17
 )
 
 // Events of version 1 ports, CLUSTER_CHANGE ([MS-CMRP] 2.2.2.7).
@@ -140,9 +147,21 @@ func Filterable(t ObjectType) (flags uint64, ok bool) {
 	flags, ok = map[ObjectType]uint64{
 		TypeCluster: 0x1ff4, TypeGroup: 0x1ff, TypeResource: 0x5ff, TypeResourceType: 0x3f, TypeNetInterface: 0x0f, TypeNetwork: 0x0f,
 		TypeNode: 0x7f, TypeRegistry: 0x0f, TypeQuorum: 0x01, TypeSharedVolume: 0x07, TypeSpacePort: 0x01, TypeUpgrade: 0x07,
-		TypeGroupSet: 0xff,
+		TypeGroupSet: 0xff, TypeAffinityRule: 0, TypeFaultDomain: 0,
 	}[t]
 	return flags, ok
+}
+
+// Ignorable returns the further flags of clusapi.h that a version 2 filter may have, and that have
+// no effect. Most are events that clients generate themselves, such as the closing of a handle.
+// [MS-CMRP] 3.1.4.2.137 tells clients to leave those out, but the header's masks for all events have
+// them. A refusal would cost such a client its other events.
+func Ignorable(t ObjectType) uint64 {
+	return map[ObjectType]uint64{
+		TypeCluster: 0x00b, TypeGroup: 0x200, TypeResource: 0x200, TypeNetInterface: 0x010, TypeNetwork: 0x010,
+		TypeNode: 0x080, TypeRegistry: 0x010, TypeGroupSet: 0x100,
+		TypeAffinityRule: math.MaxUint64, TypeFaultDomain: math.MaxUint64,
+	}[t]
 }
 
 // Event is one event, with its fields for both versions of ports. Ports share it, so it must not be
