@@ -36,6 +36,7 @@ type conformance struct {
 	address        string
 	deviations     string
 	kerberos       bool
+	readOnly       bool
 
 	inClusd bool
 }
@@ -62,7 +63,11 @@ USER%PASSWORD or DOMAIN\USER%PASSWORD.
 
 The report counts what passed, failed, is refused as by Windows, is not
 implemented and was not checked.
-The exit code is 1 if a case fails, unless the file of deviations excuses it.`,
+The exit code is 1 if a case fails, unless the file of deviations excuses it.
+
+With --read-only it runs no cases and changes nothing. It compares the shapes of
+the server's answers with clusd's, and its report has no names or values of the
+site. The exit code is then 1 if an answer differs.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return exit.Usagef("unknown command or argument %q for %s; see %s --help", args[0], name, cmd.CommandPath())
@@ -73,7 +78,8 @@ The exit code is 1 if a case fails, unless the file of deviations excuses it.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&c.target.Host, "target", "", "a node of the cluster, with the port of its endpoint mapper if that is not 135")
-	f.StringVar(&c.admin, "user", "", "account with all rights; the password may come from CLUSD_PASSWORD")
+	f.StringVar(&c.admin, "user", "", "account with all rights, or with read access for --read-only; the password may come from CLUSD_PASSWORD")
+	f.BoolVar(&c.readOnly, "read-only", false, "only read, and compare the shapes of the answers with clusd's")
 	f.StringVar(&c.reader, "reader", "", "account with read-only access")
 	f.StringVar(&c.nobody, "nobody", "", "account without rights on the cluster")
 	f.StringVar(&c.target.Program, "program", "", `command line of a program that runs until it is ended, such as "/bin/sleep 1000000"`)
@@ -109,6 +115,9 @@ func (c *conformance) run(cmd *cobra.Command) error {
 	}
 	if err := c.logOn(); err != nil {
 		return err
+	}
+	if c.readOnly {
+		return c.compareShapes(cmd)
 	}
 	info, err := suite.Look(cmd.Context(), c.target)
 	if err != nil {
@@ -147,14 +156,19 @@ func (c *conformance) conclude(to io.Writer, write func(*suite.Report, io.Writer
 	if all, known := report.Failures(); all > known {
 		wrong = errors.Join(wrong, fmt.Errorf("%d cases failed (%d known deviations)", all, known))
 	}
+	return errors.Join(c.output(to, func(w io.Writer) error { return write(report, w) }), wrong)
+}
+
+// output writes a report to the file of --out, or else to stdout.
+func (c *conformance) output(stdout io.Writer, write func(io.Writer) error) error {
 	if c.out == "" {
-		return errors.Join(write(report, to), wrong)
+		return write(stdout)
 	}
 	file, err := os.Create(c.out)
 	if err != nil {
-		return errors.Join(exit.Errorf(exitNoReport, "write the report: %w", err), wrong)
+		return exit.Errorf(exitNoReport, "write the report: %w", err)
 	}
-	return errors.Join(write(report, file), file.Close(), wrong)
+	return errors.Join(write(file), file.Close())
 }
 
 // progress returns a callback that prints each failure at once, and the progress every 10%.

@@ -37,6 +37,8 @@ func (c *conformance) parse(cmd *cobra.Command) (err error) {
 		return fmt.Errorf("--workers must be from 1 to %d", maxWorkers)
 	case c.target.Patience < 0:
 		return errors.New("--timeout must be positive")
+	case c.readOnly:
+		return checkReadOnly(cmd)
 	}
 	if c.opts.Match, err = regexp.Compile(c.match); err != nil {
 		return fmt.Errorf("--run: %w", err)
