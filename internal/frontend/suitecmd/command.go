@@ -33,6 +33,8 @@ type conformance struct {
 	guest          string
 	upgrade        string
 	quorum         string
+	network, dhcp  string
+	cluster        string
 	address        string
 	deviations     string
 	kerberos       bool
@@ -99,6 +101,10 @@ site. The exit code is then 1 if an answer differs.`,
 	f.StringVar(&c.target.Disk, "disk", "", "Physical Disk resource that the tests may stop and move")
 	f.StringVar(&c.target.Witness, "witness", "", "unused share for a File Share Witness; needs --disruptive")
 	f.StringVar(&c.quorum, "quorum-command", "", "shell command that controls the target's quorum; it gets one more argument: lose, restart or regain")
+	f.StringVar(&c.target.WitnessDisk, "witness-disk", "", "Physical Disk resource without data that the tests may make the witness; needs --disruptive")
+	f.StringVar(&c.network, "network-command", "", "shell command that disturbs a network; it gets one more argument: part, halve, add or heal")
+	f.StringVar(&c.cluster, "cluster-command", "", "shell command that controls the cluster service; it gets one more argument: restart or wipe")
+	f.StringVar(&c.dhcp, "dhcp-command", "", "shell command that watches the DHCP server; it gets one more argument: mark, renewed or released")
 	f.StringVar(&c.deviations, "deviations", "", "CSV file of the failures to excuse, with the columns case, message and reason")
 	if inClusd {
 		f.Lookup("deviations").Usage += " (default: clusd's own, if the server is clusd)"

@@ -55,6 +55,8 @@ func (c *conformance) parse(cmd *cobra.Command) (err error) {
 	}
 	c.target.Adapter, c.target.Quorum = shell(c.adapter, "an adapter", say), shell(c.quorum, "(quorum of the target)", say)
 	c.target.GuestControl = shell(c.guest, "(guest)", say)
+	c.target.Network, c.target.Cluster = shell(c.network, "(network)", say), shell(c.cluster, "(cluster)", say)
+	c.target.DHCP = shell(c.dhcp, "(DHCP lease)", say)
 	c.target.Upgrade.Type, c.target.Upgrade.Program, _ = strings.Cut(c.upgrade, "=")
 	return c.readDeviations(cmd.InOrStdin())
 }
