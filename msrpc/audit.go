@@ -14,6 +14,7 @@ func (s *Server) auditLogon(remote net.Addr, id *auth.Identity, authType uint8, 
 	s.audit.Info().Str("user", id.User).Str("domain", id.Domain).Str("sid", id.SID).Stringer("remote", remote).
 		Uint8("auth_type", authType).Uint8("auth_level", uint8(level)).Msg("logged on")
 	s.observer.LoggedOn(remote, id)
+	s.traceLogon(remote, id, authType)
 }
 
 func (s *Server) auditLogoff(remote net.Addr, id *auth.Identity, why error) {
@@ -26,4 +27,5 @@ func (s *Server) auditRefusal(remote net.Addr, err error) {
 		line.Str("user", strings.TrimPrefix(logon.Domain+`\`+logon.User, `\`)) // same format as in the cluster's history
 	}
 	line.Msg("authentication refused")
+	s.traceLogon(remote, nil, 0)
 }

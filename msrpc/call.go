@@ -36,9 +36,9 @@ func (s *Server) screen(cl *Call, loggedOn bool) Fault {
 	switch {
 	case slices.Contains(i.Public, cl.Opnum):
 	case cl.Level < i.MinLevel, loggedOn && cl.Identity.Anonymous && !i.AllowAnonymous:
-		return FaultAccessDenied
+		return s.traceRefusal(cl, FaultAccessDenied)
 	case cl.Opnum >= i.NumOps:
-		return s.observe(cl, FaultOpRange)
+		return s.traceRefusal(cl, s.observe(cl, FaultOpRange))
 	}
 	return 0
 }
@@ -189,8 +189,8 @@ func (cl *call) release() {
 	cl.own, cl.Stub = nil, nil
 }
 
-// execute calls the handler. It returns nil, a Fault, or ErrBlocks for an inline call.
-func (s *Server) execute(cl *Call) (fault error) {
+// handle calls the handler. It returns nil, a Fault, or ErrBlocks for an inline call.
+func (s *Server) handle(cl *Call) (fault error) {
 	defer func() {
 		if p := recover(); p != nil {
 			s.log.Error().Interface("panic", p).Str("interface", cl.Interface.Name).Uint16("opnum", cl.Opnum).

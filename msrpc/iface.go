@@ -83,6 +83,7 @@ type Call struct {
 	Local     net.Addr
 
 	observer Observer // nil in tests
+	trace    *Trace   // nil unless the call is traced
 	ctx      context.Context
 	turns    chan struct{} // the account's semaphore; nil for non-blocking calls and in tests
 }

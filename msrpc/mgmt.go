@@ -150,11 +150,15 @@ func (c *Call) decode(v any) error {
 	if _, err := ndr.Decode(c.Stub, c.Format, v); err != nil {
 		return FaultBadStub
 	}
+	c.Describe("", v, nil)
 	return nil
 }
 
 // encode appends v to the reply.
 func (c *Call) encode(v any) error {
+	if c.trace != nil {
+		c.trace.Out = v
+	}
 	out, err := ndr.Append(c.Reply, c.ReplyFormat(), v)
 	c.Reply = out
 	return err

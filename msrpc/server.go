@@ -28,6 +28,7 @@ type Config struct {
 	Audit      zerolog.Logger     // records successful and refused logons
 	Refused    func(quota string) // called for each refusal caused by a quota; may be nil
 	Observer   Observer           // may be nil
+	Tracer     Tracer             // may be nil
 	Principal  string             // answered by rpc_mgmt_inq_princ_name, for example "host/node1"
 	Throttle   Throttle           // of another server, to share its count of failed logons; may be zero
 }
@@ -50,6 +51,7 @@ type Server struct {
 	throttle  *throttle
 	refused   func(quota string)
 	observer  Observer
+	tracer    Tracer // may be nil
 	stats     stats
 	began     time.Time
 	clock     atomic.Int64 // coarse time in ns since began, never 0, set by the reaper
@@ -103,6 +105,9 @@ func NewServer(cfg Config) (*Server, error) {
 		conns:     make(map[*conn]struct{}),
 		peers:     make(map[netip.Addr]*peer),
 		accounts:  make(map[string]*peer),
+	}
+	if s.tracer = cfg.Tracer; s.tracer != nil {
+		s.observer = tracedObserver{s.observer, s.tracer}
 	}
 	s.served = append(append(s.served, cfg.Interfaces...), newMgmt(s))
 	for _, i := range s.served {

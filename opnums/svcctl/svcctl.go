@@ -144,6 +144,7 @@ func do[In, Out any](opnum uint16, name string, h func(*call, *In, *Out) error) 
 			c.Logger.Debug().Err(err).Uint16("opnum", opnum).Msg("bad stub")
 			return msrpc.FaultBadStub
 		}
+		c.rpc.Describe(name, in, out)
 		err := h(c, in, out)
 		var code status
 		switch {

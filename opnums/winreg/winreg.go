@@ -110,6 +110,7 @@ func do[In, Out any](name string, h func(*call, *In, *Out) error) method {
 		if _, err := ndr.Decode(c.rpc.Stub, c.rpc.Format, in); err != nil {
 			return msrpc.FaultBadStub
 		}
+		c.rpc.Describe(name, in, out)
 		result := h(c, in, out)
 		reply, err := ndr.Append(c.rpc.Reply, c.rpc.ReplyFormat(), out)
 		if err != nil {
@@ -129,6 +130,7 @@ func change(name string) method {
 		if _, err := ndr.Decode(c.rpc.Stub, c.rpc.Format, &in); err != nil {
 			return msrpc.FaultBadStub
 		}
+		c.rpc.Describe(name, &in, &nothing{})
 		if _, err := c.handle(in.Key); err != nil {
 			return err
 		}

@@ -34,6 +34,7 @@ type call struct {
 	*service
 	rpc      *msrpc.Call
 	method   method
+	request  any // nil until it is decoded
 	token    *sd.Token
 	security *sd.Descriptor // the cluster's
 	level    admin.Level
@@ -51,6 +52,7 @@ func (s *service) Serve(rpc *msrpc.Call) error {
 	}
 	c := &call{service: s, rpc: rpc, method: m}
 	out, err := c.run()
+	rpc.Describe(m.name, c.request, out)
 	if errors.Is(err, msrpc.FaultAccessDenied) {
 		c.auditDenial()
 	}
@@ -87,6 +89,7 @@ func do[In any](name string, h func(*call, *In) (any, error)) method {
 		if _, err := ndr.Decode(c.rpc.Stub, c.rpc.Format, in); err != nil {
 			return nil, msrpc.FaultBadStub
 		}
+		c.request = in
 		return h(c, in)
 	}}
 }

@@ -45,6 +45,7 @@ func plain[In, Out any](fn func(*msrpc.Call, *In, *Out)) func(*msrpc.Call) error
 		if _, err = ndr.Decode(c.Stub, c.Format, &in); err != nil {
 			return msrpc.FaultBadStub
 		}
+		c.Describe("", &in, &out)
 		fn(c, &in, &out)
 		c.Reply, err = ndr.Append(c.Reply, c.ReplyFormat(), &out)
 		return err

@@ -85,6 +85,7 @@ func Handle[T, In, Out any](fn func(c *Call, value T, in *In, out *Out) error) M
 		if _, err := ndr.Decode(c.Args, c.Format, &in); err != nil {
 			return fmt.Errorf("%w: %w", msrpc.FaultBadStub, err)
 		}
+		c.Describe("", &in, &out)
 		err := fn(c, v, &in, &out)
 		if err == nil {
 			c.Reply, err = ndr.Append(c.Reply, c.ReplyFormat(), &out)

@@ -125,6 +125,7 @@ func do[In, Out any](name string, handler func(*call, *In, *Out) error) method {
 		if err := decode(c.rpc.Stub, c.rpc.Format, in); err != nil {
 			return msrpc.FaultBadStub
 		}
+		c.rpc.Describe(name, in, out)
 		if s, ok := any(out).(interface{ sizeFor(*In) }); ok {
 			s.sizeFor(in)
 		}

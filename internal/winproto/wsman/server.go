@@ -35,6 +35,7 @@ type Config struct {
 	Open     func(ctx context.Context, namespace string, id *auth.Identity, remote net.Addr) (cim.Namespace, error)
 	Machine  string       // the node's name, for faults
 	Refusals *refusal.Log // may be nil
+	Tracer   Tracer       // may be nil
 }
 
 // Server is a WS-Management service. Give it listeners with Serve and ServeTLS.
@@ -148,6 +149,7 @@ func charsetOf(envelope []byte) string {
 // serves only Identify.
 func (s *Server) answer(ctx context.Context, envelope []byte, session *httpauth.Session, schemes []string) (response []byte, status int) {
 	var w writer
+	began := time.Now()
 	r, err := parseRequest(envelope)
 	switch {
 	case err != nil:
@@ -167,6 +169,9 @@ func (s *Server) answer(ctx context.Context, envelope []byte, session *httpauth.
 		w.fault(err, r.messageID, s.cfg.Machine)
 	}
 	w.raw(envelopeEnd)
+	if s.cfg.Tracer != nil {
+		s.cfg.Tracer.TraceMessage(&Message{Began: began, Session: session, Request: envelope, Response: w.b, Status: status})
+	}
 	if isUTF16(envelope) {
 		return toUTF16(w.b), status
 	}
