@@ -166,6 +166,7 @@ func mute() []uint32 {
 		0x00004d, 0x0000d5, 0x000291, 0x4000d2, 0x4000f2, 0x40030a, 0x600546, 0x600906, // of the cluster
 		0x2004c1, 0x2004c5, 0x2004c9, 0x6004d2, 0x6004d6, // of backups, whose output depends on earlier calls
 		0x200701, 0x600736, 0x600792, 0x6007d6, 0x60088a, 0x60088e, 0x6008c6, // need the name of an object
+		0x601102, 0x20110d, // start and read a recording, which need an input
 		0x600a06, 0x600a0a, 0x600a0e, // need an alert receiver
 		0x200b01, 0x200b05, 0x200b09, // of dry runs, each of which has a new ID
 		0x600456, 0x600802, // change a clone, and create a database

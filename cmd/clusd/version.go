@@ -2,18 +2,17 @@ package main
 
 import (
 	"fmt"
-	"runtime"
 
 	"github.com/spf13/cobra"
+
+	"clusd/cmd/clusd/internal/buildinfo"
 )
 
 // version is set by the Makefile.
 var version = "unknown"
 
 // versionLine returns the output of clusd version and clusd --version.
-func versionLine() string {
-	return fmt.Sprintf("clusd %s, %s, %s/%s\n", version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
-}
+func versionLine() string { return buildinfo.Line() + "\n" }
 
 func versionCommand() *cobra.Command {
 	return &cobra.Command{

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/cmd/clusd/internal/node"
 	"clusd/internal/winproto/refusal"
 )
 
@@ -24,8 +26,8 @@ func windowsReportCommand() *cobra.Command {
 classes, queries and WS-Management actions that clients asked this node for and
 that clusd does not implement. That includes values that the protocol has it
 ignore. Each has a count and, where the client told it, the client's version.
-Run it on each node after you have tried a Windows tool, and send the output with
-your report. It holds no passwords, user names, addresses or quoted values.
+clusctl windows report collects this list from all nodes.
+It holds no passwords, user names, addresses or quoted values.
 The list survives restarts, and the node need not be running.`,
 		Args: noArgs,
 	}
@@ -44,36 +46,17 @@ The list survives restarts, and the node need not be running.`,
 		if err != nil {
 			return exit.Errorf(exit.Access, "%w", err)
 		}
-		r := windowsReport{Version: strings.TrimSpace(versionLine()), Management: c.Management, Version2: c.Version2}
-		r.Refused = []refusedRequest{}
-		for _, e := range log.Entries() {
-			if *since <= 0 || time.Since(e.Last) <= *since {
-				r.Refused = append(r.Refused, refusedRequest{e, e.Name()})
-			}
-		}
+		r := node.WindowsReport(c, log)
+		r.Refused = slices.DeleteFunc(r.Refused, func(e refusal.Request) bool { return *since > 0 && time.Since(e.Last) > *since })
 		if *format == "json" {
 			return json.NewEncoder(cmd.OutOrStdout()).Encode(r)
 		}
-		return r.print(cmd.OutOrStdout())
+		return printWindowsReport(cmd.OutOrStdout(), r)
 	}
 	return cmd
 }
 
-// windowsReport is the output of clusd windows-report.
-type windowsReport struct {
-	Version    string           `json:"version"`
-	Management bool             `json:"management"`
-	Version2   bool             `json:"version2"`
-	Refused    []refusedRequest `json:"refused"`
-}
-
-// refusedRequest is a line of the report.
-type refusedRequest struct {
-	refusal.Entry
-	Interface string `json:"name,omitempty"` // of a well-known interface
-}
-
-func (r windowsReport) print(out io.Writer) error {
+func printWindowsReport(out io.Writer, r refusal.Report) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "%s\nwindows.management: %t, rpc.version2: %t\n\n", r.Version, r.Management, r.Version2)
 	if len(r.Refused) == 0 {

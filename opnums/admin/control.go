@@ -41,7 +41,7 @@ func Controls(class schema.Class) map[uint32]ControlInfo {
 
 func controlRows(class schema.Class) []controlRow {
 	rows := slices.Concat(commonControls(class), ownControls(class), maintenanceControls(class), backupControls(class), keyControls(class), diskControls(class),
-		witnessControls(class), fenceControls(class), failureControls(class), fileServerControls(class), domainControls(class))
+		witnessControls(class), fenceControls(class), failureControls(class), fileServerControls(class), domainControls(class), recordingControls(class))
 	for i := range rows {
 		if r := &rows[i]; r.name == "" { // a code that only clusd has
 			if r.own.Code == 0 {

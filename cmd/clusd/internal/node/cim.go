@@ -36,9 +36,11 @@ func (s *Service) attachCIM(c *config.Config, db *clusdb.DB, objects *admin.Clus
 
 // openNamespace opens a CIM namespace for a client of WMI or WS-Management.
 func (s *Service) openNamespace(ctx context.Context, name string, id *auth.Identity, remote net.Addr) (cim.Namespace, error) {
-	server := s.cim.Load()
-	if server == nil {
-		return nil, &cim.Error{Win32: uint32(win32.ErrClusterNodeNotReady), Message: "the cluster service is not running on this node"}
-	}
-	return server.Open(ctx, name, id, remote)
+	return s.recorder.Namespace(name, id, remote, func() (cim.Namespace, error) {
+		server := s.cim.Load()
+		if server == nil {
+			return nil, &cim.Error{Win32: uint32(win32.ErrClusterNodeNotReady), Message: "the cluster service is not running on this node"}
+		}
+		return server.Open(ctx, name, id, remote)
+	})
 }

@@ -101,7 +101,8 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	defer backups.Stop()
 	defer node.startEvents(ctx, c)()
 	defer node.startChecks(ctx, c, svc.accounts, &svc.member, logs)()
-	node.answerQuestions(c, backups.Stats, &svc.member, logs)
+	defer svc.recorder.Follow(db)()
+	node.answerQuestions(c, backups.Stats, svc, logs)
 	defer metrics.Start(c, db, node.engine, node.monitor.Status, backups.Stats, svc.metrics, logs.For("clusdb")).Stop()
 	ctl, err := startControl(c, db, node, logs)
 	if err != nil {
@@ -148,7 +149,8 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	rpc, err := startServer(c, c.RPCPort, "rpc.port", msrpc.Config{
 		Interfaces: interfaces,
 		Mechanisms: svc.mechanisms, Logger: log, Audit: logs.Audit, Refused: svc.metrics.CountRefusal,
-		Observer: unsupported{svc.refusals}, Principal: "MSServerClusterMgmtAPI/" + c.NodeName, Throttle: svc.epm.server.Throttle(),
+		Observer: unsupported{svc.refusals}, Tracer: svc.recorder,
+		Principal: "MSServerClusterMgmtAPI/" + c.NodeName, Throttle: svc.epm.server.Throttle(),
 	})
 	if err != nil {
 		return err

@@ -27,6 +27,7 @@ import (
 	"clusd/internal/cluster/accounts"
 	"clusd/internal/cluster/domainjoin"
 	"clusd/internal/frontend/mscluster"
+	"clusd/internal/frontend/recorder"
 	"clusd/internal/winproto/refusal"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
@@ -40,6 +41,7 @@ type Service struct {
 	stay            bool // keep the process running when the node stops
 	metrics         *metrics.RPC
 	refusals        *refusal.Log // requests that clusd does not implement
+	recorder        *recorder.Recorder
 	endpoints       msrpc.Registry
 	accounts        *accounts.Directory // nil until the node first starts
 	member          domainjoin.Member
@@ -100,7 +102,7 @@ func (s *Service) open(c *config.Config, logs *logging.Loggers) error {
 	}
 	s.epm, err = startServer(c, c.EPMPort, "rpc.endpoint_mapper_port", msrpc.Config{
 		Interfaces: all, Mechanisms: s.mechanisms, Logger: logs.For("msrpc"), Audit: logs.Audit, Refused: s.metrics.CountRefusal,
-		Observer: unsupported{s.refusals},
+		Observer: unsupported{s.refusals}, Tracer: s.recorder,
 	})
 	if err == nil {
 		register(&s.endpoints, s.epm.port, interfaces)
@@ -190,6 +192,8 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 	})
 	s.refusals = refusals
 	defer saveRefusals()
+	s.recorder = newRecorder(c, refusals, log)
+	defer s.recorder.Close()
 	defer s.close()
 	for {
 		run := func() error { return runNode(ctx, c, s) }

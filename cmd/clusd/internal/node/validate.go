@@ -16,7 +16,6 @@ import (
 	"clusd/failover/engine"
 	"clusd/internal/api/health"
 	"clusd/internal/api/report"
-	"clusd/internal/cluster/domainjoin"
 	"clusd/internal/cluster/validate"
 	"clusd/internal/cluster/validate/probe"
 	"clusd/internal/frontend/eventhook"
@@ -24,16 +23,18 @@ import (
 	"clusd/resmon"
 )
 
-// answerQuestions lets other nodes ask this one for validation facts, its logs and resource output.
-func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Stats, member *domainjoin.Member, logs *logging.Loggers) {
+// answerQuestions lets other nodes ask this one for validation facts, its logs, its recording
+// and resource output.
+func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Stats, svc *Service, logs *logging.Loggers) {
 	queries, source := newQueryEngine(n, c.NodeName, logs.Recent), logs.Source(n.db, c.NodeName, buildinfo.Version)
 	n.validator = probe.NewAgent(probe.Config{
 		DB: n.db, Dir: c.DatabaseDir(), FindType: n.monitor.FindType, UnreservedDisks: engine.UnreservedDisks,
 		AskType: func(ctx context.Context, name string, code uint32, in []byte) ([]byte, uint32, error) {
 			return n.monitor.Control(ctx, resmon.ControlRequest{Resource: resmon.Resource{Type: name}, Code: code, In: in})
 		},
+		Windows: svc.describeForWindows(c),
 		Kerberos: func(ctx context.Context, cluster string) validate.Kerberos {
-			if d, joined := member.Domain(); joined && c.Policy != config.PolicyLocal { // status reports a broken account
+			if d, joined := svc.member.Domain(); joined && c.Policy != config.PolicyLocal { // status reports a broken account
 				return validate.Kerberos{Enabled: true, Notes: []string{"it has the cluster's keys of " + d.DNS}}
 			}
 			return logon.KerberosFacts(ctx, c, cluster)
@@ -51,7 +52,8 @@ func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Sta
 			return b
 		},
 	})
-	n.db.OnAsked(n.validator.Handler(source.Handler(queries.logServer(n.events.Handler(engine.OutputServer(n.monitor.Output))))))
+	rest := svc.recorder.Handler(n.db, engine.OutputServer(n.monitor.Output))
+	n.db.OnAsked(n.validator.Handler(source.Handler(queries.logServer(n.events.Handler(rest)))))
 }
 
 // clientPorts lists the fixed TCP ports on which this node serves clients.

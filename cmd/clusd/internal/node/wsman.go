@@ -42,7 +42,7 @@ func (s *Service) startWSMan(ctx context.Context, c *config.Config, db *clusdb.D
 	w := &wsmanService{c: c, rpc: rpc, ports: ports{service: "WS-Management", log: logs.For("msrpc"), conditions: db.Conditions()}}
 	w.certs = certificateSource(c, db, w.log)
 	w.server = wsman.NewServer(wsman.Config{
-		Open: s.openNamespace, Machine: c.NodeName, Refusals: s.refusals,
+		Open: s.openNamespace, Machine: c.NodeName, Refusals: s.refusals, Tracer: s.recorder,
 		HTTP: httpauth.Config{
 			Mechanisms: s.mechanisms, Throttle: rpc.server.Throttle(), Realm: "WSMAN",
 			Logger: w.log, Audit: logs.Audit, Refused: s.metrics.CountRefusal,
