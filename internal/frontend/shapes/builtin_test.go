@@ -1,44 +1,16 @@
+//go:build system || long
+
 package shapes
 
 import (
-	"encoding/csv"
 	"flag"
 	"os"
-	"strings"
 	"testing"
 
 	"clusd/internal/testkit/testnode"
-	"clusd/opnums/client"
 )
 
 var update = flag.Bool("update", false, "rewrite clusd.csv")
-
-const groupTypeUnknown = 9999
-
-// populate creates a group set, and a group with a resource of each of Microsoft's types.
-func populate(t *testing.T, c *client.Client, prefix string) {
-	t.Helper()
-	must(t, c.CreateGroupSet(prefix+" set"))
-	must(t, c.CreateGroup(prefix+" group", groupTypeUnknown))
-	for _, name := range windowsTypes {
-		must(t, c.CreateResource(prefix+" group", prefix+" "+name, name))
-	}
-}
-
-func formatTable(t *testing.T, all []shape) string {
-	t.Helper()
-	rows := [][]string{strings.Split(columns, ",")}
-	for _, s := range all {
-		var properties []string
-		for _, p := range s.properties {
-			properties = append(properties, strings.TrimSuffix(p.name+":"+p.format, ":"))
-		}
-		rows = append(rows, []string{s.subject, s.call, s.result, s.form, s.empty, s.tail, strings.Join(properties, "|")})
-	}
-	var b strings.Builder
-	must(t, csv.NewWriter(&b).WriteAll(rows))
-	return b.String()
-}
 
 // The table has the shapes of a real node, which has an engine and all built-in types.
 func TestBuiltInShapes(t *testing.T) {
@@ -55,7 +27,7 @@ func TestBuiltInShapes(t *testing.T) {
 	report, err := Compare(t.Context(), server)
 	must(t, err)
 	if table != builtInTable {
-		t.Fatalf("clusd.csv is stale: run go test ./internal/frontend/shapes -run TestBuiltInShapes -update\n%s", text(t, report))
+		t.Fatalf("clusd.csv is stale: run go test -tags system ./internal/frontend/shapes -run TestBuiltInShapes -update\n%s", text(t, report))
 	}
 	if report.compared != len(s.shapes) || report.Differing() > 0 || report.withheld > 0 {
 		t.Errorf("clusd differs from itself, in %d answers:\n%s", len(s.shapes), text(t, report))

@@ -10,5 +10,5 @@
 //
 // clusd.csv has clusd's shapes. When a change of clusd makes it stale, rewrite it with
 //
-//	go test ./internal/frontend/shapes -run TestBuiltInShapes -update
+//	go test -tags system ./internal/frontend/shapes -run TestBuiltInShapes -update
 package shapes

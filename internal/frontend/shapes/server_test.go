@@ -2,6 +2,7 @@ package shapes
 
 import (
 	"context"
+	"encoding/csv"
 	"net"
 	"net/netip"
 	"path/filepath"
@@ -45,6 +46,33 @@ func connect(t *testing.T, s Server) *client.Client {
 	c, err := client.Dial(t.Context(), client.Config{Nodes: []string{s.Host}, User: s.User, Password: s.Password})
 	must(t, err)
 	return c
+}
+
+const groupTypeUnknown = 9999
+
+// populate creates a group set, and a group with a resource of each of Microsoft's types.
+func populate(t *testing.T, c *client.Client, prefix string) {
+	t.Helper()
+	must(t, c.CreateGroupSet(prefix+" set"))
+	must(t, c.CreateGroup(prefix+" group", groupTypeUnknown))
+	for _, name := range windowsTypes {
+		must(t, c.CreateResource(prefix+" group", prefix+" "+name, name))
+	}
+}
+
+func formatTable(t *testing.T, all []shape) string {
+	t.Helper()
+	rows := [][]string{strings.Split(columns, ",")}
+	for _, s := range all {
+		var properties []string
+		for _, p := range s.properties {
+			properties = append(properties, strings.TrimSuffix(p.name+":"+p.format, ":"))
+		}
+		rows = append(rows, []string{s.subject, s.call, s.result, s.form, s.empty, s.tail, strings.Join(properties, "|")})
+	}
+	var b strings.Builder
+	must(t, csv.NewWriter(&b).WriteAll(rows))
+	return b.String()
 }
 
 // site is a one-node cluster in this process, which records what it receives and audits.
