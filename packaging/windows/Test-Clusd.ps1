@@ -3,16 +3,21 @@
 Runs each FailoverClusters cmdlet that clusd serves, and writes a table of the results.
 
 .DESCRIPTION
-Use it only on a cluster that you can throw away. It drains and stops nodes, stops the whole
-cluster, and raises the cluster's functional level. The objects that it creates have names that
-start with CT and a random number, and it removes them at the end.
+With -ReadOnly, it changes nothing and runs on any cluster.
 
-It needs PowerShell 5.1 or later, a FailoverClusters module and a cluster of at least three nodes.
+Otherwise use it only on a cluster of at least three nodes that you can throw away. It drains and
+stops nodes, stops the whole cluster, and raises the cluster's functional level. The objects that it
+creates have names that start with CT and a random number, and it removes them at the end.
+
+It needs PowerShell 5.1 or later and a FailoverClusters module.
 The module may be Microsoft's or clusd's. The script skips the cmdlets that the module lacks.
 The exit code is 1 if a cmdlet failed, and 2 if the script refused to run.
 
 .PARAMETER Cluster
 The name of the cluster.
+
+.PARAMETER ReadOnly
+Runs only cmdlets that read. The table then has no error messages, because those may contain names.
 
 .PARAMETER ConfirmThrowAway
 The same name again. It confirms that nothing of value runs on the cluster.
@@ -42,6 +47,9 @@ Ends by evicting a node and removing the cluster.
 The file for the table.
 
 .EXAMPLE
+.\Test-Clusd.ps1 -Cluster LAB -ReadOnly
+
+.EXAMPLE
 .\Test-Clusd.ps1 -Cluster LAB -ConfirmThrowAway LAB -FreeAddress 192.0.2.80
 #>
 #Requires -Version 5.1
@@ -56,12 +64,20 @@ param(
     [switch] $UseDisk,
     [switch] $Dhcp,
     [switch] $Destroy,
-    [string] $Path = 'clusd-cmdlets.md'
+    [string] $Path = 'clusd-cmdlets.md',
+    [switch] $ReadOnly
 )
 
 $ErrorActionPreference = 'Stop'
-if ($ConfirmThrowAway -ne $Cluster) {
-    Write-Warning "This script stops the cluster $Cluster. If you can throw it away, add -ConfirmThrowAway $Cluster."
+if ($ReadOnly) {
+    $changing = 'ConfirmThrowAway', 'FreeAddress', 'ScriptPath', 'ServiceName', 'Account', 'UseDisk', 'Dhcp', 'Destroy'
+    $given = @($PSBoundParameters.Keys | Where-Object { $changing -contains $_ })
+    if ($given.Count -gt 0) {
+        Write-Warning "-ReadOnly changes nothing, so it cannot be given with -$($given -join ' or -')."
+        exit 2
+    }
+} elseif ($ConfirmThrowAway -ne $Cluster) {
+    Write-Warning "This script stops the cluster $Cluster. If you can throw it away, add -ConfirmThrowAway $Cluster. To only read, add -ReadOnly."
     exit 2
 }
 Import-Module FailoverClusters
@@ -76,9 +92,17 @@ $state = @{ Nodes = @(); Disk = $null }
 $group, $group2, $app, $app2 = "$prefix-G1", "$prefix-G2", "$prefix-R1", "$prefix-R2"
 $set, $set2, $rule, $site, $type = "$prefix-S1", "$prefix-S2", "$prefix-Rule", "$prefix-Site", "$prefix-Type"
 
+# Format-ErrorKind returns the type and the code of an error's first cause, without its message.
+function Format-ErrorKind([Exception] $Failure) {
+    $cause = $Failure.GetBaseException()
+    $code = $cause.HResult
+    if ($cause -is [ComponentModel.Win32Exception]) { $code = $cause.NativeErrorCode }
+    '{0} 0x{1:x}' -f $cause.GetType().Name, $code
+}
+
 # Step runs the test of one cmdlet. -Needs maps what the test needs to whether it is there.
 function Step([string] $Cmdlet, [scriptblock] $Test, [hashtable] $Needs = @{}) {
-    $result, $detail = 'pass', ''
+    $result, $detail, $kind = 'pass', '', ''
     $missing = @($Needs.Keys | Where-Object { -not $Needs[$_] } | Sort-Object)
     if (-not $module.ExportedCommands.ContainsKey($Cmdlet)) {
         $result, $detail = 'skip', 'is not in the module'
@@ -89,9 +113,11 @@ function Step([string] $Cmdlet, [scriptblock] $Test, [hashtable] $Needs = @{}) {
             $null = & $Test
         } catch {
             $result, $detail = 'FAIL', "$($_.Exception.Message) [$($_.FullyQualifiedErrorId)]"
+            $kind = Format-ErrorKind $_.Exception
         }
     }
     Write-Host "$result  $Cmdlet  $detail"
+    if ($ReadOnly -and $kind) { $detail = $kind }
     $null = $results.Add([pscustomobject]@{ Cmdlet = $Cmdlet; Result = $result; Detail = $detail })
 }
 
@@ -99,11 +125,13 @@ function Step([string] $Cmdlet, [scriptblock] $Test, [hashtable] $Needs = @{}) {
 function Expect([scriptblock] $Condition, [int] $Seconds = 30) {
     $end = (Get-Date).AddSeconds($Seconds)
     do {
-        $cause = ''
-        try { if (& $Condition) { return } } catch { $cause = ": $($_.Exception.Message)" }
+        $cause = $null
+        try { if (& $Condition) { return } } catch { $cause = $_.Exception }
         Start-Sleep -Milliseconds 500
     } while ((Get-Date) -lt $end)
-    throw "the cmdlet returned, but this is not true: $($Condition.ToString().Trim())$cause"
+    $message = "the cmdlet returned, but this is not true: $($Condition.ToString().Trim())"
+    if ($cause) { throw [Exception]::new("${message}: $($cause.Message)", $cause) }
+    throw $message
 }
 
 # Tidy runs one part of the cleanup. A failure does not stop the others. A cmdlet that the module
@@ -128,6 +156,27 @@ function Test-Reading {
     Step 'Get-ClusterSharedVolume' { Get-ClusterSharedVolume @on }
     Step 'Get-ClusterAccess' { Expect { Get-ClusterAccess @on } 0 }
     Step 'Get-ClusterAvailableDisk' { Get-ClusterAvailableDisk @on }
+}
+
+# Test-ExistingObjects reads the objects that the cluster has. It asks for details of only one each.
+function Test-ExistingObjects {
+    $first = @{ Group = $null; Resource = $null; Set = $null }
+    Step 'Get-ClusterGroup' { $first.Group = @(Get-ClusterGroup @on)[0]; Expect { $first.Group } 0 }
+    Step 'Get-ClusterResource' { $first.Resource = @(Get-ClusterResource @on)[0] }
+    $resource = @{ 'a resource' = $first.Resource }
+    Step 'Get-ClusterOwnerNode' { Expect { $first.Group | Get-ClusterOwnerNode } 0 } @{ 'a group' = $first.Group }
+    Step 'Get-ClusterParameter' { $first.Resource | Get-ClusterParameter } $resource
+    Step 'Get-ClusterResourceDependency' { Expect { $first.Resource | Get-ClusterResourceDependency } 0 } $resource
+    Step 'Get-ClusterCheckpoint' { $first.Resource | Get-ClusterCheckpoint } $resource
+    Step 'Get-ClusterGroupSet' { $first.Set = @(Get-ClusterGroupSet @cim)[0] }
+    Step 'Get-ClusterGroupSetDependency' { Get-ClusterGroupSetDependency @cim -Provider $first.Set.Name } @{ 'a group set' = $first.Set }
+    Step 'Get-ClusterAffinityRule' { Get-ClusterAffinityRule @cim }
+    Step 'Get-ClusterFaultDomain' { Get-ClusterFaultDomain @cim }
+    Step 'Get-ClusterFaultDomainXML' { Expect { Get-ClusterFaultDomainXML @cim } 0 }
+}
+
+# Get-ClusterLog does not only read: it makes each node write a file.
+function Test-Log {
     Step 'Get-ClusterLog' {
         $dir = New-Item -ItemType Directory -Path (Join-Path ([IO.Path]::GetTempPath()) $prefix)
         try {
@@ -315,9 +364,9 @@ function Write-Table {
     Write-Host "$summary. The table is in $Path."
 }
 
-try {
+function Test-Changing {
     try {
-        Test-Reading
+        Test-Log
         Test-Settings
         Test-Building
         Test-Running
@@ -329,6 +378,11 @@ try {
         Remove-TestObjects
     }
     Test-Stopping
+}
+
+try {
+    Test-Reading
+    if ($ReadOnly) { Test-ExistingObjects } else { Test-Changing }
 } finally {
     Write-Table
 }
