@@ -86,14 +86,20 @@ func (h *Handover) Accept(token []byte) (id *Identity, forHelper []byte, err err
 	return logon.id, forHelper, nil
 }
 
+// mechanismToken returns the token within a SPNEGO token, and any other token as it is.
+func mechanismToken(token []byte) []byte {
+	if init, err := parseInit(token); err == nil {
+		return init.token
+	}
+	if resp, err := parseResp(token); err == nil {
+		return resp.token
+	}
+	return token
+}
+
 // apRequestIn returns the part of a token that is an AP-REQ, or nil.
 func apRequestIn(token []byte) []byte {
-	if init, err := parseInit(token); err == nil {
-		token = init.token
-	} else if resp, err := parseResp(token); err == nil {
-		token = resp.token
-	}
-	if token = stripGSSHeader(token); !cryptobyte.String(token).PeekASN1Tag(appTag(tagAPReq)) {
+	if token = stripGSSHeader(mechanismToken(token)); !cryptobyte.String(token).PeekASN1Tag(appTag(tagAPReq)) {
 		return nil
 	}
 	return token

@@ -60,13 +60,16 @@ func NewNTLM(users Directory, target Target) *NTLM {
 }
 
 // New creates an acceptor of raw NTLMSSP tokens.
-func (m *NTLM) New() Acceptor {
+func (m *NTLM) New() Acceptor { return &ntlmAcceptor{mech: m.current()} }
+
+// current returns the mechanism that handles a new handshake: m or its successor.
+func (m *NTLM) current() *NTLM {
 	if m.Successor != nil {
 		if other := m.Successor(); other != nil {
-			return other.New()
+			return other.current()
 		}
 	}
-	return &ntlmAcceptor{mech: m}
+	return m
 }
 
 func (m *NTLM) oids() []string { return []string{oidNTLM} }
@@ -154,6 +157,11 @@ func strong(flags uint32) bool {
 	return flags&flagExtended != 0 && (flags&(flagSign|flagSeal) == 0 || flags&flag128 != 0)
 }
 
+// exchangesKey reports whether the client chooses the session key, [MS-NLMP] 3.2.5.1.2.
+func exchangesKey(flags uint32) bool {
+	return flags&flagKeyExchange != 0 && flags&(flagSign|flagSeal) != 0
+}
+
 // authenticate checks an AUTHENTICATE_MESSAGE, [MS-NLMP] 3.2.5.1.2.
 func (a *ntlmAcceptor) authenticate(token []byte) error {
 	msg, err := parseAuthenticate(token)
@@ -171,14 +179,14 @@ func (a *ntlmAcceptor) authenticate(token []byte) error {
 	if msg.anonymous() && !strong(flags) { // as Samba's clients do; weak keys must not protect PDUs
 		flags &^= flagSign | flagSeal
 	}
-	switch exchange := flags&flagKeyExchange != 0 && flags&(flagSign|flagSeal) != 0; {
+	switch {
 	case msg.anonymous() && !a.allowsAnonymous():
 		return refuse(ReasonAnonymous)
 	case !msg.anonymous() && !strong(flags):
 		return refuse(ReasonWeak)
 	case a.level == LevelPrivacy && !reaches(flags, a.level):
 		return refuse(ReasonLevel)
-	case exchange && len(msg.key) != 16:
+	case exchangesKey(flags) && len(msg.key) != 16:
 		return fmt.Errorf("%w: NTLM session key of %d bytes", ErrToken, len(msg.key))
 	}
 	var base [16]byte // SessionBaseKey
@@ -208,7 +216,7 @@ func (a *ntlmAcceptor) authenticate(token []byte) error {
 		id.Groups = append([]string{SIDEveryone, SIDNetwork, SIDAuthenticatedUsers}, known.Groups...)
 	}
 	sessionKey := base
-	if flags&flagKeyExchange != 0 && flags&(flagSign|flagSeal) != 0 {
+	if exchangesKey(flags) {
 		sessionKey = rc4Key(base, [16]byte(msg.key))
 	}
 	if mic && !a.micMatches(sessionKey, token) {
