@@ -113,7 +113,11 @@ func (d *directory) addWellKnown() {
 
 // addCaller sets the caller. Its logon is the only source of the name of a domain's user.
 func (d *directory) addCaller(id *auth.Identity, server string, local []access.Name) {
-	name, domain := id.User, d.netBIOSName(id.Domain)
+	name, domain := id.User, id.Domain
+	if user, suffix, ok := strings.Cut(name, "@"); ok && domain == "" { // NTLM with a principal name
+		name, domain = user, suffix
+	}
+	domain = d.netBIOSName(domain)
 	i := slices.IndexFunc(local, func(a access.Name) bool { return a.SID == id.SID })
 	if i >= 0 && !id.Shared {
 		name, domain = local[i].Name, server // a local logon ignores the domain that the client sends

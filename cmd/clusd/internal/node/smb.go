@@ -50,6 +50,7 @@ func (s *Service) openSMB(c *config.Config, logs *logging.Loggers) {
 	}
 	if c.Policy != config.PolicyKerberos {
 		cfg.Accounts = s.accounts
+		cfg.NTLM, _ = s.mechanisms[auth.TypeNTLM].(*auth.NTLM)
 	}
 	if kerberos, ok := s.mechanisms[auth.TypeKerberos].(*auth.Kerberos); ok {
 		cfg.Kerberos = auth.NewHandover(kerberos, auth.ClassCIFS)

@@ -1,10 +1,8 @@
 package smb
 
 import (
-	"bufio"
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -22,12 +20,6 @@ import (
 // recheckInterval is how often a connection checks that its account is unchanged and has access.
 const recheckInterval = time.Second
 
-// Sizes in bytes.
-const (
-	headerSize      = 4        // of the frame around each SMB message
-	maxLogonMessage = 65 << 10 // a session setup with the largest token
-)
-
 // conn is one client's connection.
 type conn struct {
 	*Server
@@ -36,9 +28,11 @@ type conn struct {
 	users   users
 	smbd    *smbd
 	tickets *auth.Handover // nil if the connection has no Kerberos
+	ntlm    ntlmLogon
 
 	user       atomic.Pointer[user] // set once, when an account with access has logged on
-	ticketUser atomic.Pointer[user] // set once, before smbd gets the first ticket
+	vouched    atomic.Pointer[user] // set once, before smbd gets the first logon that clusd has accepted
+	hasSession atomic.Bool          // smbd has accepted a logon, with or without access
 
 	// owned by the goroutine that relays responses
 	pending  []byte // the incomplete last line of the audit log
@@ -118,41 +112,30 @@ func (c *conn) run(ctx context.Context, dir string, first []byte) (err error) {
 
 // relayRequests copies from the client to smbd, and ends the connection when the client has left.
 func (c *conn) relayRequests(ctx context.Context, first []byte) {
-	in := bufio.NewReaderSize(io.MultiReader(bytes.NewReader(first), c.client), headerSize+maxLogonMessage)
-	for {
-		part, err := in.Peek(headerSize)
-		if err != nil {
-			c.end()
-			return
-		}
-		// The header has a type and 24 bits of length ([MS-SMB2] 2.1). A longer message than the
-		// buffer holds is relayed in parts.
-		size := headerSize + int(binary.BigEndian.Uint32(part)&0xffffff)
-		for left := size; left > 0; left -= len(part) {
-			if part, err = in.Peek(min(left, in.Size())); err != nil {
-				c.end()
-				return
-			}
-			if len(part) == size {
-				c.checkTicket(ctx, part[headerSize:])
-			}
-			if _, err = c.smbd.conn.Write(part); err != nil {
-				return // relayResponses notices that smbd has ended
-			}
-			_, _ = in.Discard(len(part)) // buffered bytes cannot fail
+	edit := func(message []byte) []byte { return c.checkRequest(ctx, message) }
+	for part := range frames(io.MultiReader(bytes.NewReader(first), c.client), edit) {
+		if _, err := c.smbd.conn.Write(part); err != nil {
+			return // relayResponses notices that smbd has ended
 		}
 	}
+	c.end()
+}
+
+// checkRequest checks the logon in a request, if smbd cannot. It returns the message that replaces
+// the request, or nil.
+func (c *conn) checkRequest(ctx context.Context, message []byte) []byte {
+	s, ok := parseSetup(message)
+	if !ok || s.response || c.tickets == nil {
+		return nil
+	}
+	c.checkTicket(ctx, s.token())
+	return c.checkNTLM(ctx, s)
 }
 
 // relayResponses copies from smbd to the client. Before it passes anything on, it handles the
 // logons that smbd has logged.
 func (c *conn) relayResponses(ctx context.Context) {
-	buf := make([]byte, 64<<10)
-	for {
-		n, err := c.smbd.conn.Read(buf)
-		if err != nil {
-			return
-		}
+	for part := range frames(c.smbd.conn, c.ntlm.editResponse) {
 		if !c.answered {
 			c.answered = true
 			c.report(netip.Addr{}, nil)
@@ -160,8 +143,8 @@ func (c *conn) relayResponses(ctx context.Context) {
 		if c.readAudit(ctx); ctx.Err() != nil {
 			return
 		}
-		err = c.client.SetWriteDeadline(time.Now().Add(writeTimeout))
-		if _, failed := c.client.Write(buf[:n]); errors.Join(err, failed) != nil {
+		err := c.client.SetWriteDeadline(time.Now().Add(writeTimeout))
+		if _, failed := c.client.Write(part); errors.Join(err, failed) != nil {
 			c.end()
 			return
 		}

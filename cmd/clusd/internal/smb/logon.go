@@ -49,7 +49,7 @@ func (e event) refusal() *auth.LogonError {
 	case a.PasswordType == "NTLMv1", a.PasswordType == "LANMan":
 		reason = auth.ReasonNTLMv1
 	case a.Status == "NT_STATUS_NO_SUCH_USER":
-		reason = "unknown user; SMB accepts NTLM only for the cluster's and the node's own accounts"
+		reason = "unknown user; a user of a domain needs a node in that domain, and a client that offers NTLM's key exchange"
 	case a.Status == "NT_STATUS_WRONG_PASSWORD":
 		reason = auth.ReasonWrongPassword
 	}
@@ -96,6 +96,9 @@ func (c *conn) handleEvent(ctx context.Context, line []byte) error {
 	}
 	remote := c.client.RemoteAddr()
 	wait := c.cfg.Throttle.Before(remote)
+	if a := e.Authentication; a != nil && c.users.isStandIn(a.ClientAccount) {
+		return nil // checkNTLM has handled the client's own logon
+	}
 	if refused := e.refusal(); refused != nil {
 		c.delay(ctx, wait+c.refuse(refused))
 		return nil
@@ -104,9 +107,13 @@ func (c *conn) handleEvent(ctx context.Context, line []byte) error {
 	if a == nil {
 		return nil
 	}
+	c.hasSession.Store(true)
 	u := c.users.find(a.Account)
-	if a.AuthType == "krb5" {
-		u = c.ticketUser.Load()
+	switch {
+	case a.AuthType == "krb5", a.Account == allowedUser:
+		u = c.vouched.Load()
+	case a.Account == deniedUser:
+		return nil // checkNTLM has audited and delayed it
 	}
 	if u == nil {
 		c.refuse(&auth.LogonError{Domain: a.Domain, Reason: auth.ReasonAnonymous})
@@ -127,13 +134,38 @@ func (c *conn) delay(ctx context.Context, d time.Duration) {
 }
 
 // refuse audits and counts a failed logon. It returns the delay of the response.
-func (c *conn) refuse(err *auth.LogonError) time.Duration {
+func (c *conn) refuse(why error) time.Duration {
+	err, ok := errors.AsType[*auth.LogonError](why)
+	if !ok {
+		err = &auth.LogonError{Reason: auth.Reason(why.Error())}
+	}
 	line := c.audit.Warn().Err(err).Stringer("remote", c.client.RemoteAddr()).Str("protocol", "smb")
 	if err.User != "" {
 		line.Str("user", strings.TrimPrefix(err.Domain+`\`+err.User, `\`))
 	}
 	line.Msg("authentication refused")
 	return c.cfg.Throttle.Refused(c.client.RemoteAddr(), err)
+}
+
+// vouchFor notes the user of a logon that clusd has accepted and is about to pass to smbd. smbd's
+// audit log does not tell such logons apart, so a second user ends the connection. vouchFor then
+// returns false.
+func (c *conn) vouchFor(u *user) bool {
+	c.vouched.CompareAndSwap(nil, u)
+	err := sameUser(c.vouched.Load(), u)
+	if err != nil {
+		c.deny(u, err)
+		c.end()
+	}
+	return err == nil
+}
+
+// sameUser returns an error unless u is the connection's first user, which may be nil.
+func sameUser(first, u *user) error {
+	if first != nil && first.id.Account() != u.id.Account() {
+		return fmt.Errorf("%s has already logged on over this connection", first.id.User)
+	}
+	return nil
 }
 
 // logOn makes u the connection's user, if it has access. A connection has one user, because smbd
@@ -143,11 +175,11 @@ func (c *conn) logOn(ctx context.Context, u *user) {
 	if u.allowed {
 		err = c.stillValid(ctx, u)
 	}
-	if was := c.user.Load(); err == nil && was != nil && was != u {
-		err = fmt.Errorf("%s has already logged on over this connection", was.id.User)
+	if err == nil {
+		err = sameUser(c.user.Load(), u)
 	}
 	if err == nil {
-		c.user.Store(u)
+		c.user.CompareAndSwap(nil, u)
 		c.describe(c.audit.Info(), u).Msg("logged on")
 		return
 	}
@@ -161,8 +193,8 @@ func (c *conn) logOn(ctx context.Context, u *user) {
 
 var errNoAccess = errors.New("the account may not read the cluster")
 
-// stillValid returns an error if the account has changed since smbd started, its ticket has expired,
-// or it has no access now.
+// stillValid returns an error if the account has changed since smbd started, its logon has
+// expired, or it has no access now.
 func (c *conn) stillValid(ctx context.Context, u *user) error {
 	if u.id.Ended != nil {
 		if err := u.id.Ended(); err != nil {

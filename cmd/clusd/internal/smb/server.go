@@ -5,9 +5,10 @@
 // relays the messages. A resident smbd would have to restart whenever the cluster's address moves,
 // could not delay a logon, and would keep the sessions of removed accounts.
 //
-// clusd checks Kerberos tickets, and smbd checks passwords. smbd writes each logon to its audit log
-// before it responds. clusd reads that log before it passes each response on. It can therefore
-// throttle and audit the logon, and knows the account that uses the connection's pipes.
+// clusd checks Kerberos tickets. It checks passwords too if the node is in a domain, and otherwise
+// smbd does. smbd writes each logon to its audit log before it responds. clusd reads that log before
+// it passes each response on. It can therefore throttle and audit the logon, and knows the account
+// that uses the connection's pipes.
 package smb
 
 import (
@@ -64,6 +65,7 @@ type Config struct {
 	SMB1   bool
 
 	Accounts Accounts                             // nil: NTLM is refused
+	NTLM     *auth.NTLM                           // checks NTLM logons while the node is in a domain; it needs Accounts and Kerberos
 	Kerberos *auth.Handover                       // nil: Kerberos is refused
 	Security func(context.Context) *sd.Descriptor // returns the cluster's security descriptor
 	Throttle msrpc.Throttle

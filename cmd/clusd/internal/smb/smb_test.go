@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/hex"
+	"fmt"
 	"io"
 	"net"
 	"net/netip"
@@ -91,13 +92,17 @@ func TestUsers(t *testing.T) {
 		{Name: "a\"\nu1 = x", SID: "S-1-5-21-1-2-3-1003", Groups: admins},
 		{Name: "a*", SID: "S-1-5-21-1-2-3-1004", Groups: admins},
 	}, sd.DefaultCluster())
-	if got, want := u.files()["usermap"], "!u1 = \"ann lee\"\n!u2 = \"guest\"\nother = *\n"; got != want {
+	standIns := fmt.Sprintf("!allowed = %q\n!denied = %q\n", u.allowed.account.Name, u.denied.account.Name)
+	if got, want := u.files()["usermap"], "!u1 = \"ann lee\"\n!u2 = \"guest\"\n"+standIns+"other = *\n"; got != want {
 		t.Errorf("user name map:\n%s", got)
 	}
-	if got := u.valid(); got != "other u1" {
+	if got := u.valid(); got != "other u1 allowed" {
 		t.Errorf("valid users = %s", got)
 	}
-	for unix, want := range map[string]string{"u1": "ann lee", "u2": "guest", "u3": "", "other": "", "ANONYMOUS LOGON": ""} {
+	if next := newUsers(nil, nil).allowed.account; next.Name == u.allowed.account.Name || next.NTHash == u.allowed.account.NTHash {
+		t.Error("two connections have the same stand-in")
+	}
+	for unix, want := range map[string]string{"u1": "ann lee", "u2": "guest", "u3": "", "other": "", "allowed": "", "ANONYMOUS LOGON": ""} {
 		got := ""
 		if found := u.find(unix); found != nil {
 			got = found.id.User
@@ -106,43 +111,6 @@ func TestUsers(t *testing.T) {
 			t.Errorf("%s: found %q", unix, got)
 		}
 	}
-}
-
-// sessionSetups returns a request of SMB2 and one of SMB1, each with the token and two more bytes.
-func sessionSetups(token string) (smb2, smb1 []byte) {
-	smb2, smb1 = make([]byte, 88), make([]byte, 59)
-	copy(smb2, "\xfeSMB")
-	smb2[12], smb2[76], smb2[78] = 1, 88, byte(len(token))
-	copy(smb1, "\xffSMB\x73")
-	smb1[32], smb1[47] = 12, byte(len(token))
-	return append(smb2, token+"OS"...), append(smb1, token+"OS"...)
-}
-
-func TestLogonToken(t *testing.T) {
-	smb2, smb1 := sessionSetups("token")
-	for command, message := range map[int][]byte{12: smb2, 4: smb1} {
-		if got := logonToken(message); string(got) != "token" {
-			t.Errorf("%q: found %q", message[:4], got)
-		}
-		if got := logonToken(message[:len(message)-3]); got != nil {
-			t.Errorf("%q: found %q in a truncated message", message[:4], got)
-		}
-		message[command]++
-		if got := logonToken(message); got != nil {
-			t.Errorf("%q: found %q in another command", message[:4], got)
-		}
-	}
-}
-
-func FuzzLogonToken(f *testing.F) {
-	smb2, smb1 := sessionSetups("token")
-	f.Add(smb2)
-	f.Add(smb1)
-	f.Fuzz(func(t *testing.T, message []byte) {
-		if token := logonToken(slices.Clip(message)); !bytes.Contains(message, token) {
-			t.Fatalf("%x is not a part of the message", token)
-		}
-	})
 }
 
 func TestConnectionLimits(t *testing.T) {

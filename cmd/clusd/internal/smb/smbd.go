@@ -90,7 +90,7 @@ func (c *conn) configure(dir string) error {
 		fmt.Sprint("deadtime = ", IdleTimeout.Minutes()), "enable core files = no", "dbwrap_tdb_mutexes:* = no")
 	files := c.users.files()
 	if c.tickets != nil {
-		// SMB 3.1.1 derives its keys from a hash of the logon messages, which checkTicket changes.
+		// SMB 3.1.1 derives its keys from a hash of the logon messages, which checkRequest changes.
 		lines = append(lines, "server max protocol = SMB3_02", "kerberos method = dedicated keytab", "dedicated keytab file = "+dir+"/keytab")
 		files["keytab"] = string(c.tickets.Keytab())
 	}
