@@ -160,6 +160,9 @@ type krbAcceptor struct {
 	ctx    *krbContext
 
 	messages *MessageOptions // nil for RPC
+	// checksumOptional accepts an authenticator without a checksum, and so without flags and
+	// channel bindings. It is for a protocol that needs neither.
+	checksumOptional bool
 }
 
 func (a *krbAcceptor) Context() Context {
@@ -257,10 +260,7 @@ func (a *krbAcceptor) check(r *apRequest) (*krbLogon, error) {
 	if l.auth, err = m.checkAuthenticator(r, t); err != nil {
 		return nil, l.refuse(err)
 	}
-	if l.flags, err = l.auth.gssFlags(); err == nil {
-		err = a.checkStyle(r, l.auth, l.flags)
-	}
-	if err != nil {
+	if l.flags, err = a.checkFlags(r, l.auth); err != nil {
 		return nil, l.refuse(err)
 	}
 	if l.id, err = m.identify(r, t, key); err != nil {
@@ -268,6 +268,18 @@ func (a *krbAcceptor) check(r *apRequest) (*krbLogon, error) {
 	}
 	l.id.Ended = endsAt(t.expires.Add(m.cfg.Skew), m.cfg.Now)
 	return l, nil
+}
+
+// checkFlags returns the GSS flags of an authenticator, if they suit the acceptor's protocol.
+func (a *krbAcceptor) checkFlags(r *apRequest, auth *authenticator) (uint32, error) {
+	if a.checksumOptional && len(auth.checksum) == 0 {
+		return 0, nil
+	}
+	flags, err := auth.gssFlags()
+	if err != nil {
+		return 0, err
+	}
+	return flags, a.checkStyle(r, auth, flags)
 }
 
 // clip truncates a name and makes it valid UTF-8, for the log.

@@ -66,7 +66,7 @@ func (h *Handover) Accept(token []byte) (id *Identity, forHelper []byte, err err
 	if err != nil {
 		return nil, nil, err
 	}
-	a := &krbAcceptor{mech: h.mech, messages: &MessageOptions{}}
+	a := &krbAcceptor{mech: h.mech, messages: &MessageOptions{}, checksumOptional: true}
 	logon, err := a.check(r)
 	if err != nil {
 		return nil, nil, err

@@ -77,6 +77,26 @@ func TestHandoverRefuses(t *testing.T) {
 	}
 }
 
+// impacket 0.10 sends no checksum over SMB. Protocols that rely on its flags or on channel bindings
+// must still refuse that.
+func TestOnlyHandoverDoesWithoutChecksum(t *testing.T) {
+	k := newTestKDC(etypeAES256, testService)
+	m := testKerberos(t, k)
+	request := func() []byte {
+		ticket := k.ticket(t, testService, ticketOptions{pac: domainPAC(t)})
+		key := krbKey{ticket.EType, ticket.Key}
+		a := authenticator{realm: ticket.ClientRealm, client: principal{1, ticket.Client}, time: ticket.Now().UTC().Truncate(time.Second), subkey: key}
+		return checked(marshalAPReq(ticket.Ticket, checked(key.encrypt(checked(a.marshal()), usageAuthenticator))))
+	}
+	if id, _, err := NewHandover(m, ClassCIFS).Accept(request()); id == nil || err != nil {
+		t.Errorf("handover: %+v, %v", id, err)
+	}
+	for _, a := range []Acceptor{m.New(), NewMessageAcceptor(m, MessageOptions{}), NewMessageAcceptor(m, MessageOptions{Channel: []byte("tls")})} {
+		_, _, err := a.Accept(request())
+		wantReason(t, err, "the client does not use GSS-API")
+	}
+}
+
 func FuzzHandover(f *testing.F) {
 	k := newTestKDC(etypeAES256, testCIFS)
 	h := NewHandover(testKerberos(f, k), ClassCIFS)
