@@ -48,7 +48,9 @@ func Load(path string) (*Log, error) {
 		return nil, fmt.Errorf("read %s: %w", path, err)
 	}
 	for _, e := range list {
-		*l.entry(e.Kind, e.What, e.First) = e
+		if !isProbe(e.Kind, e.What) { // earlier releases counted these
+			*l.entry(e.Kind, e.What, e.First) = e
+		}
 	}
 	return l, nil
 }

@@ -1,6 +1,9 @@
 package refusal
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // interfaceNames holds the RPC and DCOM interfaces that Windows' tools may ask a cluster node for.
 // go-msrpc has a longer table, but its package would link an RPC client into the server.
@@ -41,6 +44,18 @@ var interfaceNames = map[string]string{
 	"6bffd098-a112-3610-9833-46c3f87e345a": "MS-WKST: workstation service",
 }
 
+// probeNames holds the DCOM interfaces that Windows' clients ask an object for, and do without.
+// The name of the first is the one in Windows' registry; [MS-WMI] does not have it.
+var probeNames = map[string]string{
+	"9f6c78ef-fce5-42fa-abea-3e7df91921dc": "WMI: IWbemLoginClientIDEx", // at each logon
+}
+
+// isProbe reports whether a refusal shows no lack. A bind to such an interface is no probe, and
+// its text differs by the version.
+func isProbe(kind Kind, what string) bool {
+	return kind == Interface && probeNames[strings.ToLower(what)] != ""
+}
+
 // Name returns the specification and the purpose of a well-known interface. It returns "" for any
 // other entry.
 func (e *Entry) Name() string {
@@ -48,5 +63,6 @@ func (e *Entry) Name() string {
 		return ""
 	}
 	id, _, _ := strings.Cut(e.What, " ")
-	return interfaceNames[strings.ToLower(strings.Trim(id, "{}"))]
+	id = strings.ToLower(strings.Trim(id, "{}"))
+	return cmp.Or(interfaceNames[id], probeNames[id])
 }

@@ -1,6 +1,8 @@
 package refusal
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -20,5 +22,22 @@ func TestInterfaceNames(t *testing.T) {
 				t.Errorf("%s has the name %q, want %q", what, e.Name(), name)
 			}
 		}
+	}
+}
+
+func TestProbeIsNoLack(t *testing.T) {
+	const probe = "9f6c78ef-fce5-42fa-abea-3e7df91921dc"
+	path := filepath.Join(t.TempDir(), "refused.json")
+	if err := os.WriteFile(path, []byte(`[{"kind": "interface", "what": "`+probe+`", "count": 3}]`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	l, err := Load(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.Add(Interface, probe, client)
+	l.Add(Interface, probe+" v0.0", client) // a client that binds to it needs it
+	if list := l.Entries(); len(list) != 1 || list[0].What != probe+" v0.0" || list[0].Name() != "WMI: IWbemLoginClientIDEx" {
+		t.Errorf("entries = %+v", list)
 	}
 }

@@ -80,10 +80,11 @@ func (l *Log) SetClient(from netip.Addr, version string) {
 	l.versions[from] = scrub(version, maxVersion)
 }
 
-// Add counts one refusal. Quoted text in what is dropped, because it may be a secret. The address
-// only selects the client's version. It is not kept, and may be the zero address.
+// Add counts one refusal, unless clients expect it. Quoted text in what is dropped, because it may
+// be a secret. The address only selects the client's version. It is not kept, and may be the zero
+// address.
 func (l *Log) Add(kind Kind, what string, from netip.Addr) {
-	if l == nil {
+	if l == nil || isProbe(kind, what) {
 		return
 	}
 	what, now := scrub(what, maxText), time.Now().UTC().Truncate(time.Second)
