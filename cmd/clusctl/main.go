@@ -109,7 +109,7 @@ func versionCommand() *cobra.Command {
 var exitCodes = []string{
 	"success", "the operation failed; the message gives the cause", "invalid flags, arguments or file, or a confirmation was declined",
 	"the account lacks permission", "the object, key or value does not exist", "no node could be reached",
-	"status or validate found a problem, or a diff found a difference", "--wait timed out",
+	"status, validate or windows check found a problem, or a diff found a difference", "--wait timed out",
 }
 
 func noArgs(cmd *cobra.Command, args []string) error {

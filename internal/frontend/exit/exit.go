@@ -17,7 +17,7 @@ const (
 	Refused   = 3 // the account lacks permission
 	NotFound  = 4 // no object has that name
 	NoServer  = 5 // no node could be reached
-	Unhealthy = 6 // status or validate found a problem, or a diff found a difference
+	Unhealthy = 6 // status, validate or windows check found a problem, or a diff found a difference
 	Timeout   = 7 // --wait timed out
 )
 
