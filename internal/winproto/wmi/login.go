@@ -41,7 +41,10 @@ func (*Server) wbemLogin(*dcom.Call, *struct{}, *pointerOut) error { return dcom
 
 // ntlmLogin opens a namespace. Despite its name, it also serves clients that use Kerberos.
 func (s *Server) ntlmLogin(c *dcom.Call, in *loginIn, out *pointerOut) error {
-	if in.Flags != 0 || in.Namespace == "" {
+	if err := s.checkFlags(c, "IWbemLevel1Login.NTLMLogin", in.Flags, 0); err != nil {
+		return err
+	}
+	if in.Namespace == "" {
 		return status(cim.InvalidParameter)
 	}
 	opened, err := s.connect(c, in.Namespace)

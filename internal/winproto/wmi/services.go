@@ -20,7 +20,7 @@ func (s *services) export(c *dcom.Call) (*dcom.InterfacePointer, error) {
 
 // begin checks the flags of a method and opens the namespace for its caller.
 func (s *services) begin(c *dcom.Call, method string, f, allowed flags) (cim.Namespace, error) {
-	if err := s.server.checkFlags(c, method, f, allowed); err != nil {
+	if err := s.server.checkFlags(c, "IWbemServices."+method, f, allowed); err != nil {
 		return nil, err
 	}
 	return s.server.cfg.Open(c.Call, s.namespace)
@@ -28,7 +28,7 @@ func (s *services) begin(c *dcom.Call, method string, f, allowed flags) (cim.Nam
 
 func (s *services) openNamespace(c *dcom.Call, in *lookupIn, out *objectOut) error {
 	out.Object, out.CallResult = in.Object.emptied(), in.CallResult.emptied()
-	if err := s.server.checkFlags(c, "OpenNamespace", in.Flags, 0); err != nil {
+	if err := s.server.checkFlags(c, "IWbemServices.OpenNamespace", in.Flags, 0); err != nil {
 		return err
 	}
 	if in.Path.String() == "" {

@@ -185,19 +185,28 @@ const (
 	createOnly        flags = 0x002
 	returnImmediately flags = 0x010
 	forwardOnly       flags = 0x020
+	sendStatus        flags = 0x080
 	ensureLocatable   flags = 0x100
 	directRead        flags = 0x200
 
 	// ignoredFlags are the reserved flags, and the request for amended qualifiers: no class has any.
 	ignoredFlags flags = 0x40 | 0x1F000 | 0x20000 | 0x100000
+
+	// harmlessFlags change nothing in a method that has no use for them. Their bits also cover
+	// WBEM_FLAG_UPDATE_SAFE_MODE and the options of a connection in wbemcli.h.
+	harmlessFlags = forwardOnly | sendStatus | ensureLocatable | directRead
 )
 
 func (f flags) has(mask flags) bool { return f&mask != 0 }
 
-// checkFlags refuses flags other than the allowed ones and those that all methods accept.
+// checkFlags notes flags other than the allowed ones and those that all methods accept. It refuses
+// them unless they are harmless. method includes its interface.
 func (s *Server) checkFlags(c *dcom.Call, method string, f, allowed flags) error {
-	if unknown := f &^ (allowed | returnImmediately | ignoredFlags); unknown != 0 {
-		s.refused(c, fmt.Sprintf("IWbemServices.%s with the flags %#x", method, uint32(unknown)))
+	unknown := f &^ (allowed | returnImmediately | ignoredFlags)
+	if unknown != 0 {
+		s.refused(c, fmt.Sprintf("%s with the flags %#x", method, uint32(unknown)))
+	}
+	if unknown&^harmlessFlags != 0 {
 		return status(cim.InvalidParameter)
 	}
 	return nil
