@@ -2,7 +2,7 @@ package mscluster
 
 import "clusd/internal/api/topology"
 
-// faultDomainTable ignores the parameter Flags, for which Microsoft documents no values.
+// faultDomainTable has methods with the parameter Flags, for which Microsoft documents no values.
 func faultDomainTable() *table {
 	return &table{
 		name: "MSCluster_FaultDomain",

@@ -200,7 +200,8 @@ func (m *invocation) bindArguments(declared *cim.Method, in *cim.Instance) error
 	return nil
 }
 
-// checkFlags refuses the bits of the arguments Flags and Options that the method would ignore.
+// checkFlags notes the bits of the arguments Flags and Options that the method would ignore. It
+// refuses them if the method makes a change, which might not be the one that the client wants.
 func (m *invocation) checkFlags(impl method) error {
 	if m.in == nil {
 		return nil
@@ -214,6 +215,9 @@ func (m *invocation) checkFlags(impl method) error {
 		return nil
 	}
 	m.refuse(refusal.Flag, fmt.Sprintf("%s: flags %#x", m.operation, unknown))
+	if impl.readOnly {
+		return nil
+	}
 	return cim.Errorf(cim.InvalidParameter, "clusd does not implement the flags %#x of %s", unknown, m.operation)
 }
 

@@ -23,12 +23,16 @@ func systemTables() []*table {
 			columns: []column{
 				status(),
 				constants("NumberOfLogicalProcessors", runtime.NumCPU()),
+				memoryColumn("TotalPhysicalMemory", 1),
 				columns("Caption DNSHostName Domain PartOfDomain DomainRole", readComputer),
 			},
 		},
 		{
 			name: "Win32_OperatingSystem", list: single(),
-			columns: []column{status(), columns("Caption CSName Version BuildNumber ProductType LocalDateTime", readSystem)},
+			columns: []column{
+				status(), bootColumn(), memoryColumn("TotalVisibleMemorySize", 1024),
+				columns("Caption CSName Version BuildNumber ProductType LocalDateTime", readSystem),
+			},
 		},
 		{
 			name: "Win32_Service", list: single(serviceName),

@@ -36,6 +36,9 @@ func TestArgumentsAreRefusedAndReported(t *testing.T) {
 			t.Errorf("%s: the report lacks %q: %v", c.method, c.note, all)
 		}
 	}
+	if _, err := f.try("MSCluster_FaultDomain", "GetFaultDomainXML", "Flags", 1); err != nil {
+		t.Errorf("a method that only reads has refused a flag: %v", err)
+	}
 	if len(f.engine.requests) > 0 {
 		t.Errorf("a refused request reached the engine: %+v", <-f.engine.requests)
 	}
