@@ -40,9 +40,9 @@ public sealed class SetClusterAffinityRuleCommand : CimChangeCommand<ClusterAffi
     }
 }
 
-[Cmdlet(VerbsCommon.Remove, "ClusterAffinityRule", SupportsShouldProcess = true, DefaultParameterSetName = ByName, ConfirmImpact = ConfirmImpact.High)]
+[Cmdlet(VerbsCommon.Remove, "ClusterAffinityRule", SupportsShouldProcess = true, DefaultParameterSetName = ByName)]
 [OutputType(typeof(ClusterAffinityRule))]
-[Help("Deletes an affinity rule. Its groups stay.", "Remove-ClusterAffinityRule Apart -Confirm:$false")]
+[Help("Deletes an affinity rule. Its groups stay.", "Remove-ClusterAffinityRule Apart")]
 public sealed class RemoveClusterAffinityRuleCommand : CimChangeCommand<ClusterAffinityRule>
 {
     private protected override void Run() =>

@@ -80,9 +80,9 @@ public sealed class SetClusterFaultDomainCommand : FaultDomainCommand
     }
 }
 
-[Cmdlet(VerbsCommon.Remove, "ClusterFaultDomain", SupportsShouldProcess = true, DefaultParameterSetName = ByName, ConfirmImpact = ConfirmImpact.High)]
+[Cmdlet(VerbsCommon.Remove, "ClusterFaultDomain", SupportsShouldProcess = true, DefaultParameterSetName = ByName)]
 [OutputType(typeof(ClusterFaultDomain))]
-[Help("Deletes an empty site, rack or chassis.", "Remove-ClusterFaultDomain Rack1 -Confirm:$false")]
+[Help("Deletes an empty site, rack or chassis.", "Remove-ClusterFaultDomain Rack1")]
 public sealed class RemoveClusterFaultDomainCommand : FaultDomainCommand
 {
     private protected override void Run() =>

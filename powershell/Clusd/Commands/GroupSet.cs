@@ -56,9 +56,9 @@ public sealed class SetClusterGroupSetCommand : CimChangeCommand<ClusterGroupSet
     }
 }
 
-[Cmdlet(VerbsCommon.Remove, "ClusterGroupSet", SupportsShouldProcess = true, DefaultParameterSetName = ByName, ConfirmImpact = ConfirmImpact.High)]
+[Cmdlet(VerbsCommon.Remove, "ClusterGroupSet", SupportsShouldProcess = true, DefaultParameterSetName = ByName)]
 [OutputType(typeof(ClusterGroupSet))]
-[Help("Deletes a group set on which nothing depends. Its groups stay.", "Remove-ClusterGroupSet Shops -Confirm:$false")]
+[Help("Deletes a group set on which nothing depends. Its groups stay.", "Remove-ClusterGroupSet Shops")]
 public sealed class RemoveClusterGroupSetCommand : CimChangeCommand<ClusterGroupSet>
 {
     private protected override void Run() =>

@@ -38,7 +38,7 @@ public sealed class SuspendClusterNodeCommand : NodeCommand
     [Parameter(HelpMessage = "Has no effect: a drain that has failed is reported, and can be run again.")]
     public SwitchParameter RetryDrainOnFailure { get; set; }
 
-    [Parameter, Unsupported("Omit it to pause the node, or prefer other nodes with Set-ClusterOwnerNode.")]
+    [Parameter(HelpMessage = "Has no effect: a paused node gets no groups, and a resumed node does.")]
     public SwitchParameter AvoidPlacement { get; set; }
 
     [Parameter(HelpMessage = ReasonHelp)]
@@ -49,6 +49,7 @@ public sealed class SuspendClusterNodeCommand : NodeCommand
         bool drains = Drain || ForceDrain;
         if (TargetNode != null && !drains) throw new ClusterCmdletException("-TargetNode needs -Drain.");
         if (RetryDrainOnFailure) WriteWarning("-RetryDrainOnFailure has no effect. If the drain fails, run it again.");
+        if (AvoidPlacement) WriteWarning("-AvoidPlacement has no effect. The node gets groups again once it is resumed.");
         EachNode(Name, node =>
         {
             var drain = new { Class = "node", node.Name, Node = TargetNode, Force = ForceDrain.IsPresent, Wait = Wait ? (int?)null : 0 };

@@ -47,7 +47,7 @@ Assert-Same (Get-ClusterGroupSet -IsGlobal $true) $Hostile
 
 Assert-Failure { Remove-ClusterGroupSet -Confirm:$false } 'Either name*'
 Assert-Failure { Remove-ClusterGroupSet * -Confirm:$false } 'There is no group set*'
-Assert-Failure { Remove-ClusterGroupSet Second } '*NonInteractive*'
+Assert-Failure { Remove-ClusterGroupSet Second -Confirm } '*NonInteractive*'
 Assert-Failure { Get-ClusterGroupSet -AsJob } '*Start-Job*'
 @() | Remove-ClusterGroupSet -Confirm:$false
 
@@ -56,6 +56,6 @@ Assert-Like ($copy | Out-String) '*{Front}*Online*'
 $foreign = $first | Copy-AsJob
 $foreign.ClusterId = "$(New-Guid)"
 Assert-Failure { $foreign | Set-ClusterGroupSet -Delay 1 } '*another cluster*'
-Assert-Same ($copy, $first | Remove-ClusterGroupSet -Confirm:$false -PassThru) "Second $Hostile"
+Assert-Same ($copy, $first | Remove-ClusterGroupSet -PassThru) "Second $Hostile"
 Assert-Same (Get-Stored groupset list).name ''
 $groups | Remove-ClusterGroup -Force

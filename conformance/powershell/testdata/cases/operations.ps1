@@ -6,7 +6,7 @@ $group | Set-ClusterOwnerNode $second, $first
 Assert-Same ($group | Get-ClusterOwnerNode).OwnerNodes $second, $first
 Assert-Same ($group | Start-ClusterGroup -ChooseBestNode -IgnoreLocked -IgnoreAffinityRule -Reason test).OwnerNode $second
 
-Assert-Same (Suspend-ClusterNode $second -Drain -TargetNode $third -Wait).DrainStatus Completed
+Assert-Same (Suspend-ClusterNode $second -Drain -TargetNode $third -Wait -AvoidPlacement -WarningAction Ignore).DrainStatus Completed
 Assert-Same (Get-ClusterGroup Shop | ForEach-Object { $_.State, $_.OwnerNode }) 'Online', $third
 Assert-Same (Get-ClusterNode | Resume-ClusterNode -Failback 1).State 'Up Up Up'
 Wait-Until { $second | Get-ClusterGroup | Where-Object { $_.Name -eq 'Shop' -and $_.State -eq 'Online' } }

@@ -31,7 +31,7 @@ Assert-WhatIf {
     Set-ClusterFaultDomainXML $flat
 }
 Assert-Failure { $site | Remove-ClusterAffinityRule -Confirm:$false } '*is no affinity rule*'
-Remove-ClusterAffinityRule Nothing, $Hostile -Confirm:$false -ErrorAction SilentlyContinue -ErrorVariable failures
+Remove-ClusterAffinityRule Nothing, $Hostile -ErrorAction SilentlyContinue -ErrorVariable failures
 Assert-Same $failures.CategoryInfo.Category ObjectNotFound
 Assert-Same (Get-StoredRule) ''
 
@@ -64,6 +64,6 @@ Assert-Failure { @() | Set-ClusterFaultDomainXML } '*Topology is missing*'
 Assert-Failure { '<Topology>', '<Room/>' | Set-ClusterFaultDomainXML } '*line 2*'
 
 Get-ClusterFaultDomain -Type Node | Set-ClusterFaultDomain -Parent ''
-Remove-ClusterFaultDomain Rack2, $Hostile -Confirm:$false
+Remove-ClusterFaultDomain Rack2, $Hostile
 Assert-Same (Get-Stored faultdomain list).name 'NODE1 NODE2 NODE3'
 $groups | Remove-ClusterGroup -Force
