@@ -22,6 +22,7 @@ const (
 	tokenAttribute    = 0x06
 	tokenTemplate     = 0x0c
 	tokenSubstitution = 0x0d
+	tokenOptional     = 0x0e // a substitution that is left out if its value is null
 	tokenMore         = 0x40 // an element has attributes, or another attribute follows
 
 	fragmentHeader = "\x0f\x01\x01\x00" // version 1.1
@@ -96,7 +97,7 @@ func (t *template) element(n *node) {
 		}
 		t.token(tokenCloseStart, false)
 		if n.value != nil {
-			t.content(n.value)
+			t.content(n.value, tokenSubstitution)
 		}
 		for i := range n.children {
 			t.element(&n.children[i])
@@ -113,7 +114,7 @@ func (t *template) attributes(list []node) {
 		for i, a := range list {
 			t.token(tokenAttribute, i < len(list)-1)
 			t.name(a.name)
-			t.content(a.value)
+			t.content(a.value, tokenOptional) // as on Windows; some clients read no other
 		}
 	})
 }
@@ -130,7 +131,8 @@ func (t *template) name(name string) {
 	t.definition = appendUTF16(t.definition, name+"\x00")
 }
 
-func (t *template) content(value any) {
+// content writes fixed text, or else a substitution with the given token.
+func (t *template) content(value any, substitution byte) {
 	if text, ok := value.(fixed); ok {
 		units := appendUTF16(nil, string(text))
 		t.definition = append(t.definition, tokenText, typeString)
@@ -139,7 +141,7 @@ func (t *template) content(value any) {
 		return
 	}
 	kind, data := encodeValue(value)
-	t.token(tokenSubstitution, false)
+	t.token(substitution, false)
 	t.word(t.count)
 	t.definition = append(t.definition, kind)
 	t.count++

@@ -56,11 +56,8 @@ func getChannelConfig(c *call, in *nameIn, out *variantsOut) error {
 
 // openLogHandle implements [MS-EVEN6] 3.1.4.19.
 func openLogHandle(c *call, in *nameIn, out *openLogOut) (err error) {
-	if in.Flags == flagFile {
-		return c.refuseFile()
-	}
-	if in.Flags != flagChannel {
-		return win32.ErrInvalidParameter
+	if err = c.checkKind(in.Flags); err != nil {
+		return err
 	}
 	channel := c.findChannel(in.Name)
 	if channel == nil {

@@ -69,6 +69,28 @@ func filters() map[string][]uint64 {
 		`*[System[Provider[@Guid='{01020304-0506-0708-090A-0B0C0D0E0F10}']]]`:  {1, 2, 9},
 		`*[System[band(Keywords,4611686018427387904)]]`:                        nil,
 		`*[System[EventID='x' or Computer>'A' or TimeCreated/@SystemTime!=5]]`: nil,
+
+		// The rest of [MS-EVEN6] 2.2.15
+		`*[EventData[Data[position()=2]='Web']]`:       {1},
+		`*[EventData[Data[1]='Web']]`:                  {9},
+		`*[EventData[Data[position()>1]]]`:             {1, 9},
+		`*[EventData[Data[@Name='Group'][1]="Bob's"]]`: {9},
+		`*[EventData[Data[1][@Name='Group']]]`:         nil,
+		`*[position()=1]`:                              {1, 2, 9},
+		`*[System[TimeCreated[timediff(@SystemTime, '2026-01-02T10:00:00.000Z') >= 0]]]`:         {1, 2},
+		`*[System[TimeCreated[timediff('2026-01-02T10:00:00Z', @SystemTime) = 7200000]]]`:        {9},
+		`*[System[TimeCreated[timediff('1601-01-01T00:00:00Z', @SystemTime) > 13000000000000]]]`: {1, 2, 9},
+		`*[timediff('2026-01-02T11:00:00Z') = 3600000 and System/Level=1]`:                       {2},
+		`*[System[timediff(Level, 5) != 0]]`:                                                     nil,
+		`*[System[2 > Level and .5 < Level]]`:                                                    {2},
+		`*[System[band(2, Level)]]`:                                                              {1, 9},
+		`*[System[band(Level, 2) = 'false' or (Level=3) = 1]]`:                                   {2},
+		`*[EventData[Data[text()='N2']]]`:                                                        {2},
+		`*[System/Security/text()]`:                                                              nil,
+		`child::Event[child::EventData/Data[attribute::Name='Node']]`:                            {2},
+		`*[EventData/Data/@*='Node']`:                                                            {2},
+		`*[System[Execution[@ProcessID=4] or Level=1]]`:                                          {2},
+		`*[1=1 and 'a' and System/Level=1 or 0 or 2<1]`:                                          {2},
 	}
 }
 
@@ -97,16 +119,18 @@ func refusedFilters() map[string]string {
 	nested := func(n int) string { return strings.Repeat("(", n) + "*" + strings.Repeat(")", n) }
 	return map[string]string{
 		`*[System[contains(Computer,'N')]]`:      "unsupported contains",
-		`*[System[Execution[@ProcessID=4]]]`:     "unsupported Execution",
-		`*[UserData/Any and System/Any]`:         "unsupported Any",
-		`*[position()=1]`:                        "unsupported position",
-		`*[1]`:                                   "unexpected value",
 		`//Event`:                                "unsupported /",
 		`*[System/Level=1`:                       "unexpected end",
 		`*[System/Level=1]]`:                     "unsupported ]",
 		`*[System/Level=1x]`:                     "invalid number",
 		`*[System/Computer='N]`:                  "unclosed string",
-		`*[System/Level=System/Task]`:            "unsupported System",
+		`*[System/Level=System/Task]`:            "a comparison without a value",
+		`*[System[band(Level)]]`:                 "unsupported )",
+		`*[timediff(System,1,2)]`:                "unsupported ,",
+		`*[last()=1]`:                            "unsupported last",
+		`*[parent::Event]`:                       "unsupported parent",
+		`*[System 'secret']`:                     "unexpected value",
+		strings.Repeat("band(", maxNesting+1):    "levels of brackets",
 		`<Query><Select>*</Select></Query>`:      "no QueryList",
 		`<QueryList><Query>`:                     "no QueryList",
 		`<QueryList/>`:                           "without Select",
@@ -143,8 +167,8 @@ func FuzzQuery(f *testing.F) {
 	p, events := sample()
 	f.Fuzz(func(t *testing.T, text string) {
 		_, _ = (&filter{paths: []string{"System"}}).bookmarked(text)
-		compiled, err := compile("System", text, noon)
-		if err != nil {
+		compiled, _ := compile("System", text, noon)
+		if compiled == nil {
 			return
 		}
 		q := &query{filter: compiled, last: make([]uint64, len(compiled.paths))}

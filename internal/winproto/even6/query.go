@@ -17,7 +17,7 @@ const (
 	flagFile     = 0x2
 	flagForward  = 0x100
 	flagBackward = 0x200
-	flagTolerate = 0x1000 // channels may be missing
+	flagTolerate = 0x1000 // channels may be missing, and parts of a QueryList invalid
 )
 
 // Limits of open queries. The RPC server allows far more handles, but a query holds its filter.
@@ -94,18 +94,23 @@ func (c *call) read(q *query, from uint64, limit int) ([]Event, error) {
 
 // registerLogQuery implements [MS-EVEN6] 3.1.4.12.
 func registerLogQuery(c *call, in *registerLogQueryIn, out *registerLogQueryOut) error {
-	if err := c.checkQueryFlags(in.Flags); err != nil {
+	if err := c.checkKind(in.Flags); err != nil {
 		return err
 	}
-	f, err := compile(in.Path, in.Query, time.Now())
-	if err != nil {
-		c.refuse(refusal.Query, "%v", err)
+	if both := uint32(flagForward | flagBackward); in.Flags&both == both { // with neither, it reads forward
+		return win32.ErrInvalidParameter
+	}
+	f, ok := c.compileQuery(in)
+	if !ok {
 		out.Info = rpcInfo{uint32(errInvalidQuery), uint32(errInvalidQuery), 1}
 		return errInvalidQuery
 	}
 	var channels []channelInfo
-	for _, name := range f.paths {
+	for i, name := range f.paths {
 		info := channelInfo{Name: name}
+		if f.incomplete[i] {
+			info.Status = uint32(errInvalidQuery)
+		}
 		if c.findChannel(name) == nil {
 			if in.Flags&flagTolerate == 0 {
 				return errInvalidChannelPath
@@ -116,26 +121,31 @@ func registerLogQuery(c *call, in *registerLogQueryIn, out *registerLogQueryOut)
 	}
 	q := &query{filter: f, backward: in.Flags&flagBackward != 0, last: make([]uint64, len(f.paths))}
 	q.cursor = q.start()
-	if err = c.openQuery(q, out); err != nil {
+	if err := c.openQuery(q, out); err != nil {
 		return err
 	}
 	out.Count, out.Channels = uint32(len(channels)), channels
 	return nil
 }
 
-// checkQueryFlags accepts a query without a direction, which reads forward as on Windows 2008.
-func (c *call) checkQueryFlags(flags uint32) error {
-	const kinds, directions = flagChannel | flagFile, flagForward | flagBackward
-	switch unknown := flags &^ (kinds | directions | flagTolerate); {
-	case unknown != 0:
-		c.refuse(refusal.Flag, "query flags %#x", unknown)
+// checkKind refuses flags that name a file. It ignores unknown flags, as Windows Server 2008 does.
+func (c *call) checkKind(flags uint32) error {
+	switch flags & (flagChannel | flagFile) {
+	case flagChannel | flagFile:
 		return win32.ErrInvalidParameter
-	case flags&kinds == kinds, flags&directions == directions:
-		return win32.ErrInvalidParameter
-	case flags&flagFile != 0:
+	case flagFile:
 		return c.refuseFile()
 	}
 	return nil
+}
+
+// compileQuery returns the filter of a request. With flagTolerate, the filter may have invalid parts.
+func (c *call) compileQuery(in *registerLogQueryIn) (f *filter, ok bool) {
+	f, err := compile(in.Path, in.Query, time.Now())
+	if err != nil {
+		c.refuse(refusal.Query, "%v", err)
+	}
+	return f, err == nil || f != nil && in.Flags&flagTolerate != 0
 }
 
 // openQuery creates both handles of a query, or neither.

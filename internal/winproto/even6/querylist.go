@@ -20,7 +20,8 @@ const maxSelectors = 256
 type filter struct {
 	paths      []string // the channels that it names, in order
 	subqueries []subquery
-	structured bool // it is a QueryList
+	structured bool         // it is a QueryList
+	incomplete map[int]bool // indexes of the paths for which an invalid selector was left out
 }
 
 type subquery struct {
@@ -33,13 +34,14 @@ type selector struct {
 	test condition
 }
 
-// compile parses a query. channel is the default for selectors without a path.
+// compile parses a query. channel is the default for selectors without a path. If only the XPath of
+// some selectors is invalid, and a Select is left, it returns both the first error and the rest.
 func compile(channel, text string, now time.Time) (*filter, error) {
 	if len(text) > maxQueryBytes {
 		return nil, fmt.Errorf("a query of more than %d bytes", maxQueryBytes)
 	}
 	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
-	c := &compiler{parser: parser{now: now}}
+	c := &compiler{parser: parser{now: now}, incomplete: map[int]bool{}}
 	c.structured = strings.HasPrefix(text, "<")
 	list := queryListXML{Queries: []queryXML{{Select: []selectorXML{{XPath: text}}}}}
 	if c.structured {
@@ -57,7 +59,10 @@ func compile(channel, text string, now time.Time) (*filter, error) {
 	if len(c.paths) == 0 {
 		return nil, errors.New("a QueryList without Select")
 	}
-	return &c.filter, nil
+	if c.invalid != nil && !slices.ContainsFunc(c.subqueries, func(s subquery) bool { return s.selects != nil }) {
+		return nil, c.invalid
+	}
+	return &c.filter, c.invalid
 }
 
 type queryListXML struct {
@@ -100,6 +105,7 @@ type compiler struct {
 	filter
 	parser    parser
 	selectors int
+	invalid   error // of the first selector that was left out
 }
 
 func (c *compiler) add(q *queryXML) error {
@@ -136,13 +142,15 @@ func (c *compiler) compileSelectors(elements []selectorXML, channel string) (lis
 		case s.path == "":
 			return nil, errors.New("a filter without a channel")
 		}
+		if c.pathIndex(s.path) < 0 {
+			c.paths = append(c.paths, s.path)
+		}
 		xpath := cmp.Or(strings.TrimSpace(e.XPath), "*")
 		if s.test, err = c.parser.filter(xpath); err != nil {
 			// XPath has no escapes, but the report would take a backslash for one and keep a value.
-			return nil, fmt.Errorf("%w in %s", err, strings.ReplaceAll(xpath, `\`, "/"))
-		}
-		if c.pathIndex(s.path) < 0 {
-			c.paths = append(c.paths, s.path)
+			c.invalid = cmp.Or(c.invalid, fmt.Errorf("%w in %s", err, strings.ReplaceAll(xpath, `\`, "/")))
+			c.incomplete[c.pathIndex(s.path)] = true
+			continue
 		}
 		list = append(list, s)
 	}
@@ -160,7 +168,7 @@ func (f *filter) matches(p *Provider, e *Event) (ids []uint32) {
 		return nil
 	}
 	root := &node{children: []node{p.element(e)}}
-	holds := func(s selector) bool { return strings.EqualFold(s.path, e.Channel.Name) && s.test(root) }
+	holds := func(s selector) bool { return strings.EqualFold(s.path, e.Channel.Name) && s.test(focus{root, 1}) }
 	for _, q := range f.subqueries {
 		if !slices.Contains(ids, q.id) && slices.ContainsFunc(q.selects, holds) && !slices.ContainsFunc(q.removes, holds) {
 			ids = append(ids, q.id)

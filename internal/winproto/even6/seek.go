@@ -16,6 +16,7 @@ const (
 	seekLast     = 2
 	seekCurrent  = 3
 	seekBookmark = 4
+	seekOrigins  = 7 // the bits of these; unknown ones are ignored
 	seekStrict   = 0x10000
 )
 
@@ -53,7 +54,7 @@ func querySeek(c *call, in *querySeekIn, _ *infoOut) error {
 
 // origin returns the index in events from which a seek counts. It may lie just outside them.
 func (q *query) origin(events []Event, in *querySeekIn) (int, error) {
-	switch origin := in.Flags &^ seekStrict; {
+	switch origin := in.Flags & seekOrigins; {
 	case origin == seekFirst && in.Offset >= 0:
 		return 0, nil
 	case origin == seekLast && in.Offset <= 0:

@@ -229,7 +229,7 @@ func TestRefusals(t *testing.T) {
 	c.status("an unknown function", invalid.Return, errInvalidQuery)
 	c.status("its RpcInfo", invalid.Error.Error, errInvalidQuery)
 	c.status("a file", c.register("*", flagFile|flagForward).Return, win32.ErrNotSupported)
-	c.status("an unknown flag", c.register("*", flags|0x8000).Return, win32.ErrInvalidParameter)
+	c.status("both directions", c.register("*", flags|flagBackward).Return, win32.ErrInvalidParameter)
 	const missing = `<QueryList><Query><Select Path="Application">*</Select><Select>*</Select></Query></QueryList>`
 	c.status("a missing channel", c.register(missing, flags).Return, errInvalidChannelPath)
 	tolerant := c.register(missing, flags|flagTolerate)
@@ -244,8 +244,42 @@ func TestRefusals(t *testing.T) {
 	}
 	c.equal("the report", strings.Join(report, "\n"), `channel eventlog: Application
 channel eventlog: a log file
-flag eventlog: query flags 0x8000
 query eventlog: unsupported contains in *[EventData[Data='' and contains(Data,'')]]`)
+}
+
+func TestHarmlessPartsAreIgnored(t *testing.T) {
+	const unknown = 0x80008000
+	c := connectToSample(t)
+	q := c.register("*", flagChannel|flagBackward|unknown)
+	c.status("a query with unknown flags", q.Return, 0)
+	seek := answered(c.QuerySeek(c.ctx, &evt.QuerySeekRequest{LogQuery: q.Handle, Pos: 1, Flags: seekFirst | unknown}))
+	c.status("a seek with unknown flags", seek.Return, 0)
+	c.equal("the records after it", c.records(q.Handle, 9), "[2 1]")
+	for _, flags := range []uint32{0, flagChannel | unknown} {
+		c.status(fmt.Sprintf("a log with the flags %#x", flags), answered(c.OpenLog(c.ctx, &evt.OpenLogRequest{Channel: "System", Flags: flags})).Return, 0)
+	}
+
+	const partlyInvalid = `<QueryList><Query><Select Path="Test/Operational">*[last()]</Select><Select>*</Select></Query></QueryList>`
+	c.status("an invalid part", c.register(partlyInvalid, flagChannel).Return, errInvalidQuery)
+	c.status("nothing but an invalid part", c.register("*[last()]", flagChannel|flagTolerate).Return, errInvalidQuery)
+	q = c.register(partlyInvalid, flagChannel|flagTolerate)
+	c.status("a tolerated part", q.Return, 0)
+	c.status("its channel", q.QueryChannelInfo[0].Status, errInvalidQuery)
+	c.status("the other channel", q.QueryChannelInfo[1].Status, 0)
+	c.equal("the records of that", c.records(q.Handle, 9), "[1 2 9]")
+}
+
+// Windows gives attributes the optional substitution, and some clients read no other.
+func TestSubstitutionOfAttributes(t *testing.T) {
+	p, events := sample()
+	root := p.element(&events[0])
+	document := appendBinXML(nil, &root)
+	for _, name := range []string{"Guid", "SystemTime"} {
+		_, rest, found := strings.Cut(string(document), string(appendUTF16(nil, name+"\x00")))
+		if !found || rest[0] != 0x0e {
+			t.Errorf("the name %s is followed by %.1x", name, rest)
+		}
+	}
 }
 
 // A handle does not keep the access that its account has lost, but it can be closed.

@@ -5,18 +5,20 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
 
-// The filters are this part of [MS-EVEN6] 2.2.15:
+// The filters are those of [MS-EVEN6] 2.2.15. One side of a comparison must be a literal.
 //
-//	or   = and {"or" and}
-//	and  = term {"and" term}
-//	term = "(" or ")" | "band(" path "," literal ")" | "timediff(" path ")" operator literal |
-//	       path [operator literal]
-//	path = step {"/" step}
-//	step = ("*" | name | "@" name) {"[" or "]"}
+//	or       = and {"or" and}
+//	and      = term {"and" term}
+//	term     = operand [operator operand]
+//	operand  = "(" or ")" | literal | function | path
+//	function = "position()" | "band(" operand "," operand ")" | "timediff(" operand ["," operand] ")"
+//	path     = step {"/" step}
+//	step     = ["child::" | "attribute::" | "@"] ("*" | name | "text()") {"[" (number | or) "]"}
 //
 // The errors never quote a literal, because windows-report shows them.
 
@@ -28,24 +30,18 @@ const (
 )
 
 // tokenPattern matches a string, a number, a name or a symbol.
-var tokenPattern = regexp.MustCompile(`^(?:'[^']*'|"[^"]*"|-?\d[\w.]*|@?[\pL_][\pL\d_.-]*|[<>!]=|[<>=()\[\],/*])`)
+var tokenPattern = regexp.MustCompile(`^(?:'[^']*'|"[^"]*"|-?\.?\d[\w.]*|[\pL_][\pL\d_.-]*|[<>!]=|::|[<>=()\[\],/*@])`)
 
-// The names that a filter may use. Get-WinEvent also looks for named data below UserData, where any
-// name is accepted. The events have no UserData, no UserID and no EventSourceName.
-var (
-	filterNames = strings.Fields(`* Event System Provider @Name @Guid @EventSourceName EventID Version Level Task Opcode
-		Keywords TimeCreated @SystemTime EventRecordID Channel Computer Security @UserID EventData Data UserData`)
-	operators = []string{"=", "!=", "<", "<=", ">", ">="}
-)
+// mirrored holds the operators, each with the one that applies if the operands change sides.
+var mirrored = map[string]string{"=": "=", "!=": "!=", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
 
 // parser compiles the filters of one query.
 type parser struct {
 	now  time.Time // for timediff
 	used int       // tokens of all filters so far
 
-	tokens     []string // the rest of the current filter
-	depth      int
-	inUserData bool
+	tokens []string // the rest of the current filter
+	depth  int
 }
 
 // filter compiles an XPath filter. The result applies to a node whose only child is the event.
@@ -112,12 +108,12 @@ func (p *parser) unexpected() error {
 	}
 }
 
-func isLiteral(token string) bool { return strings.IndexAny(token, `'"-0123456789`) == 0 }
+func isLiteral(token string) bool { return strings.IndexAny(token, `'"-.0123456789`) == 0 }
 
-// list parses operands that a keyword separates.
-func (p *parser) list(keyword string, operand func() (condition, error)) (list []condition, err error) {
+// list parses conditions that a keyword separates.
+func (p *parser) list(keyword string, parse func() (condition, error)) (list []condition, err error) {
 	for more := true; more; more = p.accept(keyword) {
-		c, failed := operand()
+		c, failed := parse()
 		if failed != nil {
 			return nil, failed
 		}
@@ -128,21 +124,31 @@ func (p *parser) list(keyword string, operand func() (condition, error)) (list [
 
 func (p *parser) or() (condition, error) {
 	list, err := p.list("or", p.and)
-	return func(n *node) bool { return anyHolds(list, n) }, err
+	return func(at focus) bool { return anyHolds(list, at) }, err
 }
 
 func (p *parser) and() (condition, error) {
 	list, err := p.list("and", p.term)
-	return func(n *node) bool { return allHold(list, n) }, err
+	return func(at focus) bool { return allHold(list, at) }, err
 }
+
+// enter counts a level of brackets until leave is called.
+func (p *parser) enter() error {
+	p.depth++
+	if p.depth > maxNesting {
+		return fmt.Errorf("more than %d levels of brackets", maxNesting)
+	}
+	return nil
+}
+
+func (p *parser) leave() { p.depth-- }
 
 // nested parses an expression and the bracket that closes it.
 func (p *parser) nested(closing string) (condition, error) {
-	if p.depth == maxNesting {
-		return nil, fmt.Errorf("more than %d levels of brackets", maxNesting)
+	defer p.leave()
+	if err := p.enter(); err != nil {
+		return nil, err
 	}
-	p.depth++
-	defer func() { p.depth-- }()
 	c, err := p.or()
 	if err != nil {
 		return nil, err
@@ -151,84 +157,66 @@ func (p *parser) nested(closing string) (condition, error) {
 }
 
 func (p *parser) term() (condition, error) {
-	switch {
-	case p.accept("("):
-		return p.nested(")")
-	case p.accept("band", "("):
-		return p.band()
-	case p.accept("timediff", "("):
-		return p.timediff()
-	}
-	steps, err := p.path()
-	if err != nil {
-		return nil, err
-	}
-	if !slices.Contains(operators, p.peek()) {
-		return where(steps, func(*node) bool { return true }), nil
-	}
-	operator, right, err := p.comparison()
-	return where(steps, func(n *node) bool { return right.compare(n.value, operator) }), err
-}
-
-// where returns the condition that a path finds a node for which test holds.
-func where(steps path, test condition) condition {
-	return func(n *node) bool { return steps.finds(n, test) }
-}
-
-// band parses the rest of a test for common bits.
-func (p *parser) band() (condition, error) {
-	steps, err := p.argument(",")
-	if err != nil {
-		return nil, err
-	}
-	mask, err := p.literal()
-	if err != nil {
-		return nil, err
-	}
-	return where(steps, func(n *node) bool {
-		value, _ := unsigned(n.value)
-		return value&mask.integer != 0
-	}), p.expect(")")
-}
-
-// timediff parses the rest of a comparison with an age in milliseconds.
-func (p *parser) timediff() (condition, error) {
-	steps, err := p.argument(")")
-	if err != nil {
-		return nil, err
-	}
-	operator, right, err := p.comparison()
-	now := p.now
-	return where(steps, func(n *node) bool {
-		t, ok := n.value.(time.Time)
-		return ok && right.compare(float64(now.Sub(t).Milliseconds()), operator)
-	}), err
-}
-
-// argument parses a path and the token after it.
-func (p *parser) argument(end string) (path, error) {
-	steps, err := p.path()
-	if err != nil {
-		return nil, err
-	}
-	return steps, p.expect(end)
-}
-
-func (p *parser) comparison() (operator string, right *literal, err error) {
-	operator = p.peek()
-	if !slices.Contains(operators, operator) {
-		return "", nil, p.unexpected()
+	left, err := p.operand()
+	operator := p.peek()
+	if err != nil || mirrored[operator] == "" {
+		return left.holds, err
 	}
 	p.accept(operator)
-	right, err = p.literal()
-	return operator, right, err
+	right, err := p.operand()
+	if err != nil {
+		return nil, err
+	}
+	if right.literal == nil {
+		left, operator, right = right, mirrored[operator], left
+	}
+	if right.literal == nil {
+		return nil, errors.New("a comparison without a value")
+	}
+	return func(at focus) bool { return left.compares(at, operator, right.literal) }, nil
 }
 
+func (p *parser) operand() (o operand, err error) {
+	switch {
+	case p.accept("("):
+		c, failed := p.nested(")")
+		return operand{compute: func(at focus) any { return c(at) }}, failed
+	case p.accept("position", "(", ")"):
+		o.compute = func(at focus) any { return float64(at.position) }
+	case p.accept("band", "("):
+		return p.call(band, nil)
+	case p.accept("timediff", "("):
+		return p.call(timediff, &literal{isTime: true, time: p.now})
+	case isLiteral(p.peek()):
+		o.literal, err = p.literal()
+	default:
+		o.path, err = p.path()
+	}
+	return o, err
+}
+
+// call parses the two arguments of a function. With a fallback, the second one may be missing.
+func (p *parser) call(function func(a, b any) any, fallback *literal) (operand, error) {
+	defer p.leave()
+	if err := p.enter(); err != nil {
+		return operand{}, err
+	}
+	first, err := p.operand()
+	second := operand{literal: fallback}
+	if err == nil && (fallback == nil || p.peek() == ",") {
+		if err = p.expect(","); err == nil {
+			second, err = p.operand()
+		}
+	}
+	if err != nil {
+		return operand{}, err
+	}
+	return operand{compute: func(at focus) any { return function(first.value(at), second.value(at)) }}, p.expect(")")
+}
+
+// literal parses the next token, which must be a literal.
 func (p *parser) literal() (*literal, error) {
 	token := p.peek()
-	if !isLiteral(token) {
-		return nil, p.unexpected()
-	}
 	p.accept(token)
 	if token[0] == '\'' || token[0] == '"' {
 		return newLiteral(token[1 : len(token)-1]), nil
@@ -241,8 +229,6 @@ func (p *parser) literal() (*literal, error) {
 }
 
 func (p *parser) path() (steps path, err error) {
-	outside := p.inUserData
-	defer func() { p.inUserData = outside }()
 	for more := true; more; more = p.accept("/") {
 		s, failed := p.step()
 		if failed != nil {
@@ -253,21 +239,45 @@ func (p *parser) path() (steps path, err error) {
 	return steps, nil
 }
 
+// step accepts any name. One that the events lack selects nothing.
 func (p *parser) step() (s step, err error) {
-	token := p.peek()
-	isName := token != "" && !isLiteral(token) && !strings.ContainsAny(token, "<>=()[],/")
-	if !isName || !p.inUserData && !slices.Contains(filterNames, token) {
-		return s, p.unexpected()
+	s.attribute = p.accept("@") || p.accept("attribute", "::")
+	if !s.attribute {
+		p.accept("child", "::")
+		s.text = p.accept("text", "(", ")")
 	}
-	p.accept(token)
-	p.inUserData = p.inUserData || token == "UserData"
-	s.name, s.attribute = strings.CutPrefix(token, "@")
+	s.name = "*"
+	if !s.text {
+		if s.name, err = p.name(); err != nil {
+			return s, err
+		}
+	}
 	for p.accept("[") {
-		c, failed := p.nested("]")
+		c, failed := p.predicate()
 		if failed != nil {
 			return s, failed
 		}
 		s.predicates = append(s.predicates, c)
 	}
 	return s, nil
+}
+
+// name parses the name of an element or attribute, but not that of a function or an axis.
+func (p *parser) name() (string, error) {
+	token := p.peek()
+	isName := token != "" && !isLiteral(token) && !strings.ContainsAny(token, "<>=()[],/:@")
+	isCalled := len(p.tokens) > 1 && (p.tokens[1] == "(" || p.tokens[1] == "::")
+	if !isName || isCalled {
+		return "", p.unexpected()
+	}
+	p.accept(token)
+	return token, nil
+}
+
+// predicate parses what follows an opening bracket. A number stands for a position.
+func (p *parser) predicate() (condition, error) {
+	if n, err := strconv.Atoi(p.peek()); err == nil && p.accept(p.peek(), "]") {
+		return func(at focus) bool { return at.position == n }, nil
+	}
+	return p.nested("]")
 }
