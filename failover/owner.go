@@ -69,9 +69,20 @@ func (s *State) dropStaleMoves(g string) {
 	s.dropFailback(g, func(n uint32) bool { return !s.up(n) || n == l.Owner })
 }
 
+// The texts of the notes about moves that did not take place. They are stored, so they must not change.
+const (
+	noteMoveAbandoned       = "move abandoned"
+	noteQueuedMoveCancelled = "queued move cancelled"
+)
+
+// GivesUpMove reports whether the action is the note about a move that did not take place.
+func (a *Action) GivesUpMove() bool {
+	return a.Kind == ActionNote && (a.Text == noteMoveAbandoned || a.Text == noteQueuedMoveCancelled)
+}
+
 func (s *State) dropQueued(g, rule string) {
 	s.editGroup(g).Queued = nil
-	s.note(g, "queued move cancelled", s.reason(rule, ""))
+	s.note(g, noteQueuedMoveCancelled, s.reason(rule, ""))
 }
 
 // startMove begins a move, which takes the members offline after any preparation.
@@ -123,7 +134,7 @@ func (s *State) stay(g string, why Reason) {
 			s.editResource(r).Input = nil // a later stop must not use the input of the move
 		}
 	}
-	s.note(g, "move abandoned", why)
+	s.note(g, noteMoveAbandoned, why)
 	s.resumeGroup(g)
 }
 

@@ -60,6 +60,7 @@ func (p *planner) step(ctx context.Context, inputs []input) error {
 	b := newBatch(p, now)
 	p.e.trace.begin(p.state)
 	p.changeLog.begin(p.state)
+	p.stepObserver.begin(p.state)
 	events := make([]*failover.Event, len(inputs))
 	for i := range inputs {
 		events[i] = &inputs[i].event
@@ -83,7 +84,7 @@ func (p *planner) step(ctx context.Context, inputs []input) error {
 		if err != nil {
 			return err
 		}
-		p.plan, p.seen, p.echo = b.next, b.seen, b.next.Version
+		p.committed(b)
 	}
 	p.changeLog.flush(p.e.log)
 	if p.e.recorder != nil {
@@ -91,6 +92,15 @@ func (p *planner) step(ctx context.Context, inputs []input) error {
 	}
 	p.e.trace.add(b.steps)
 	return p.unpackOverflow(ctx)
+}
+
+// committed makes a batch the latest plan.
+func (p *planner) committed(b *batch) {
+	if p.e.recorder != nil {
+		p.e.recorder.count(b.next.History - p.plan.History)
+	}
+	p.plan, p.seen, p.echo = b.next, b.seen, b.next.Version
+	p.idleObserver.postpone()
 }
 
 func newBatch(p *planner, now time.Duration) *batch {
@@ -126,10 +136,11 @@ func (b *batch) stepInput(ctx context.Context, in input) error {
 	}
 	b.steps = append(b.steps, traced{Event: e, Actions: actions})
 	b.p.changeLog.observe(b.p.state, e, actions)
-	if b.p.e.recorder != nil {
-		b.p.services.observe(stepFacts{state: b.p.state, event: e, actions: actions, wall: b.wall, lastHeard: b.p.e.db.LastHeard})
+	if b.p.e.recorder == nil {
+		return b.take(e, actions)
 	}
-	return b.take(e, actions)
+	b.p.services.observe(stepFacts{state: b.p.state, event: e, actions: actions, wall: b.wall, lastHeard: b.p.e.db.LastHeard})
+	return b.takeObserved(e, actions)
 }
 
 // errDecide indicates a bug in package failover.
@@ -372,10 +383,16 @@ func (b *batch) listens(inc uint64) bool {
 	return false
 }
 
-func (b *batch) history(a failover.Action) error {
+func (b *batch) history(a failover.Action) error { return b.addEntry(b.entry(a)) }
+
+func (b *batch) entry(a failover.Action) Entry {
+	return newEntry(&b.p.state.Config, b.p.e.db.NodeID(), b.wall, b.now, a)
+}
+
+func (b *batch) addEntry(e Entry) error {
 	name := historyRecord(b.next.History)
 	b.next.History++
-	return b.json(name, newEntry(&b.p.state.Config, b.p.e.db.NodeID(), b.wall, b.now, a))
+	return b.json(name, e)
 }
 
 // commit commits the batch as one command.

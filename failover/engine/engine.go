@@ -35,6 +35,7 @@ func (e *Engine) run(ctx context.Context) error {
 	all.Go(func() { e.failUnplugged(ctx) })
 	if e.recorder != nil {
 		all.Go(func() { e.recorder.run(ctx) })
+		all.Go(func() { e.recorder.node.runUntil(ctx) })
 	}
 	if e.readiness != nil {
 		go e.checkReadiness(ctx)

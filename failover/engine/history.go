@@ -10,7 +10,7 @@ import (
 	"clusd/failover/query"
 )
 
-// Entry is one decision in the history.
+// Entry is one decision or observation in the history.
 type Entry struct {
 	Time   time.Time       `json:"time"` // wall clock of the node that planned
 	At     time.Duration   `json:"at"`   // cluster time
@@ -21,9 +21,11 @@ type Entry struct {
 	ResourceName string            `json:"resourceName,omitempty"`
 	NodeNames    map[uint32]string `json:"nodeNames,omitempty"`
 
-	// Observer is the node that has recorded the loss of a node. It is NodeNone in other entries,
-	// and in those of releases before 0.5.0.
+	// Observer is the node that has recorded the loss of a node, or a move that was given up. It is
+	// NodeNone in other entries, and may be in those of earlier releases.
 	Observer uint32 `json:"observer,omitempty"`
+
+	Observed *Observation `json:"observed,omitempty"` // nil for a decision
 }
 
 // newEntry returns the history entry for an action that the node planner has decided.
@@ -39,7 +41,7 @@ func newEntry(c *failover.Config, planner uint32, wall time.Time, now time.Durat
 	if a.Failure != nil {
 		nodes = append(nodes, a.Failure.Node)
 	}
-	if a.Event == failover.NodeLost {
+	if a.Event == failover.NodeLost || a.GivesUpMove() {
 		e.Observer = planner
 		nodes = append(nodes, planner)
 	}
@@ -61,7 +63,7 @@ func history(tx *registry.Tx, q query.Question) ([]Entry, error) {
 		limit = 100
 	}
 	var list []Entry
-	err := eachEntry(tx, func(h *Entry) bool {
+	err := eachDecision(tx, func(h *Entry) bool {
 		if (q.Group == "" || h.Action.Group == q.Group) && (q.Node == failover.NodeNone || h.Action.Node == q.Node) {
 			list = append(list, *h)
 		}

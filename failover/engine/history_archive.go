@@ -13,11 +13,29 @@ import (
 
 // The history is volatile, so that a plan can write it cheaply. The recorder copies it to a ring of
 // hidden records, which continues it after a stop of the whole cluster.
+//
+// All releases share these two rings, so their size is fixed. Observations would crowd the decisions
+// out of them. So the recorder also copies each entry to a long ring, which release 0.5.0 and earlier
+// ones neither read nor write.
 
 const (
 	archiveHeadRecord = registry.HiddenDecisions + "head"
-	maxArchivedAtOnce = 128
+	longSlots         = 4 * historySlots
+
+	// Limits of one command. It holds each entry twice.
+	maxArchivedAtOnce = 512
+	maxArchivedBytes  = 512 << 10
 )
+
+func longRecord(position uint64) string {
+	return fmt.Sprintf(`%slong\%04d`, registry.HiddenDecisions, position%longSlots)
+}
+
+// longEntry is a record of the long ring. It has its position, because an older leader leaves gaps.
+type longEntry[E any] struct {
+	Position uint64 `json:"position"`
+	Entry    E      `json:"entry"`
+}
 
 func archiveRecord(position uint64) string {
 	return fmt.Sprintf("%s%04d", registry.HiddenDecisions, position%historySlots)
@@ -59,14 +77,16 @@ func (a *archivePart) read(tx *registry.Tx) error {
 	}
 	a.head.Next = max(a.head.Next, p.History-min(p.History, historySlots))
 	end := min(p.History, a.head.Next+maxArchivedAtOnce)
-	for n := a.head.Next; n < end; n++ {
+	n := a.head.Next
+	for size := 0; n < end && size < maxArchivedBytes; n++ {
 		data, failed := tx.Volatile(historyRecord(n))
 		if failed != nil && !errors.Is(failed, registry.ErrNotFound) {
 			return failed
 		}
 		a.entries = append(a.entries, slices.Clone(data))
+		size += len(data)
 	}
-	a.more = end < p.History
+	a.more = n < p.History
 	return nil
 }
 
@@ -76,7 +96,9 @@ func (a *archivePart) write(tx *registry.Tx) error {
 	}
 	h := a.head
 	for _, data := range a.entries {
-		if err := tx.SetHidden(archiveRecord(h.First+h.Next), data); err != nil {
+		position := h.First + h.Next
+		long, err := json.Marshal(longEntry[json.RawMessage]{position, data})
+		if err = errors.Join(err, tx.SetHidden(archiveRecord(position), data), tx.SetHidden(longRecord(position), long)); err != nil {
 			return err
 		}
 		h.Next++
@@ -104,8 +126,9 @@ func historyEnd(tx *registry.Tx) (h archiveHead, end uint64, err error) {
 type Archive struct {
 	First, End uint64 // the position of the oldest entry, and the one after the newest
 
-	tx   *registry.Tx
-	head archiveHead
+	tx     *registry.Tx
+	head   archiveHead
+	newest uint64 // the position after the last entry of the history, which may not be stored yet
 }
 
 // ReadArchive returns the archive of a snapshot. It is valid as long as tx.
@@ -114,40 +137,53 @@ func ReadArchive(tx *registry.Tx) (*Archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	first := end - min(end, historySlots)
-	return &Archive{First: first, End: max(first, h.First+h.Next), tx: tx, head: h}, nil
+	first := end - min(end, longSlots)
+	return &Archive{First: first, End: max(first, h.First+h.Next), tx: tx, head: h, newest: end}, nil
 }
 
 // Entry returns the entry at a position from First to End-1, or nil if it is missing.
-func (a *Archive) Entry(position uint64) (*Entry, error) { return readEntry(a.tx, a.head, position) }
+func (a *Archive) Entry(position uint64) (*Entry, error) {
+	if a.newest-position > historySlots {
+		long, err := readHidden[longEntry[*Entry]](a.tx, longRecord(position))
+		if err != nil || long == nil || long.Position != position {
+			return nil, err
+		}
+		return long.Entry, nil
+	}
+	if position >= a.head.First {
+		return peek[Entry](a.tx, historyRecord(position-a.head.First))
+	}
+	return readHidden[Entry](a.tx, archiveRecord(position))
+}
 
-// eachEntry visits the last historySlots entries, newest first, until visit returns false.
-func eachEntry(tx *registry.Tx, visit func(*Entry) bool) error {
-	h, end, err := historyEnd(tx)
+// eachDecision visits the last historySlots decisions, newest first, until visit returns false.
+func eachDecision(tx *registry.Tx, visit func(*Entry) bool) error {
+	a, err := ReadArchive(tx)
 	if err != nil {
 		return err
 	}
-	for position := end; position > 0 && end-position < historySlots; position-- {
-		e, failed := readEntry(tx, h, position-1)
+	for position, visited := a.newest, 0; position > a.First && visited < historySlots; position-- {
+		e, failed := a.Entry(position - 1)
 		if failed != nil {
 			return failed
 		}
-		if e != nil && !visit(e) {
+		if e == nil || e.Observed != nil {
+			continue
+		}
+		visited++
+		if !visit(e) {
 			break
 		}
 	}
 	return nil
 }
 
-// readEntry returns nil if the entry is missing.
-func readEntry(tx *registry.Tx, h archiveHead, position uint64) (*Entry, error) {
-	if position >= h.First {
-		return peek[Entry](tx, historyRecord(position-h.First))
-	}
-	data, err := tx.Hidden(archiveRecord(position))
+// readHidden decodes a hidden record. It returns nil if the record is absent.
+func readHidden[T any](tx *registry.Tx, name string) (*T, error) {
+	data, err := tx.Hidden(name)
 	if err != nil || data == nil {
 		return nil, err
 	}
-	e := &Entry{}
-	return e, json.Unmarshal(data, e)
+	v := new(T)
+	return v, json.Unmarshal(data, v)
 }

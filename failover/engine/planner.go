@@ -55,6 +55,9 @@ type planner struct {
 	networksStale   bool // likewise the states of interfaces
 
 	weighing weighing
+
+	stepObserver stepObserver
+	idleObserver idleObserver
 }
 
 // input is an event for Step, with the name of its record if it has one.
@@ -146,6 +149,7 @@ func (p *planner) lead(ctx context.Context, moved <-chan struct{}) error {
 		return err
 	}
 	p.weighSoon()
+	p.idleObserver.wake()
 	for {
 		if err := p.take(); err != nil {
 			return err
@@ -168,21 +172,32 @@ func (p *planner) lead(ctx context.Context, moved <-chan struct{}) error {
 				return err
 			}
 		}
-		timer, stop := p.timer()
-		select {
-		case <-ctx.Done():
-			stop()
-			return nil
-		case <-moved:
-			stop()
-			return nil
-		case <-p.inbox.ready:
-		case <-timer:
-		case <-p.weighing.due:
-			p.weigh()
+		if ended, err := p.idle(ctx, moved); ended || err != nil {
+			return err
 		}
-		stop()
 	}
+}
+
+// idle waits until there may be something to decide, or does one piece of background work. ended
+// means that this node has stopped leading.
+func (p *planner) idle(ctx context.Context, moved <-chan struct{}) (ended bool, err error) {
+	timer, stop := p.timer()
+	defer stop()
+	select {
+	case <-ctx.Done():
+		return true, nil
+	case <-moved:
+		return true, nil
+	case <-p.inbox.ready:
+	case <-timer:
+	case <-p.weighing.due:
+		p.weigh()
+	case <-p.idleObserver.due:
+		if p.idleObserver.ripe(p.echo == 0) && p.e.recorder != nil {
+			return false, p.observeIdle(ctx)
+		}
+	}
+	return false, nil
 }
 
 // timer returns a channel that fires when a tick or a lease check is due, and a function that stops
@@ -341,6 +356,7 @@ func (p *planner) change(c *registry.Change) error {
 	own := c.Who.Call == planCall
 	for i := range c.Ops {
 		o := &c.Ops[i]
+		p.idleObserver.follow(o)
 		switch o.Kind {
 		case registry.VolatilesCleared:
 			return fmt.Errorf("%w: a new boot session", errReload)

@@ -16,26 +16,28 @@ import (
 
 // Names and prefixes of the volatile records. The engine owns all names under "f/".
 const (
-	prefix       = "f/"
-	planRecord   = prefix + "plan"
-	groupsAt     = prefix + "g/" // live state, by object
-	resourcesAt  = prefix + "r/"
-	nodesAt      = prefix + "n/"
-	clonesAt     = prefix + "c/"
-	attributesAt = prefix + "t/" // node attributes, by incarnation
-	statusAt     = prefix + "s/" // resource status, written by the node that runs it
-	actionsAt    = prefix + "a/" // one per resource; node/incarnation are in it
-	requestsAt   = prefix + "q/" // by incarnation and number
-	repliesAt    = prefix + "p/" // by incarnation and number
-	eventsAt     = prefix + "e/" // reports, by incarnation and number
-	controlsAt   = prefix + "x/" // control codes to hosts, by owner
-	answersAt    = prefix + "y/" // their answers, by incarnation and number
-	fencesAt     = prefix + "k/" // by node and incarnation
-	historyAt    = prefix + "h/" // by slot
-	overflowAt   = prefix + "o/" // the parts of a large plan that are not unpacked yet
-	seenAt       = prefix + "u/" // the last stepped report, by node
-	haltRecord   = prefix + "z"  // the incarnations that must exit after a cluster shutdown
-	historySlots = 1024
+	prefix           = "f/"
+	planRecord       = prefix + "plan"
+	groupsAt         = prefix + "g/" // live state, by object
+	resourcesAt      = prefix + "r/"
+	nodesAt          = prefix + "n/"
+	clonesAt         = prefix + "c/"
+	attributesAt     = prefix + "t/" // node attributes, by incarnation
+	statusAt         = prefix + "s/" // resource status, written by the node that runs it
+	actionsAt        = prefix + "a/" // one per resource; node/incarnation are in it
+	requestsAt       = prefix + "q/" // by incarnation and number
+	repliesAt        = prefix + "p/" // by incarnation and number
+	eventsAt         = prefix + "e/" // reports, by incarnation and number
+	controlsAt       = prefix + "x/" // control codes to hosts, by owner
+	answersAt        = prefix + "y/" // their answers, by incarnation and number
+	fencesAt         = prefix + "k/" // by node and incarnation
+	historyAt        = prefix + "h/" // by slot
+	overflowAt       = prefix + "o/" // the parts of a large plan that are not unpacked yet
+	seenAt           = prefix + "u/" // the last stepped report, by node
+	observedAt       = prefix + "j/" // reports for the event log, by node and time
+	linkFaultsRecord = prefix + "w"  // the interfaces and networks that were last observed as faulty
+	haltRecord       = prefix + "z"  // the incarnations that must exit after a cluster shutdown
+	historySlots     = 1024
 )
 
 func groupRecord(id string) string    { return groupsAt + id }

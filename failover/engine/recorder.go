@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"clusd/clusdb"
@@ -28,7 +29,11 @@ const (
 // next one finds in the planner's records.
 type recorder struct {
 	e     *Engine
+	node  *nodeWatch
 	ready chan struct{} // signals work
+
+	backlog atomic.Uint64 // entries of the history since the last recording
+	urgent  chan struct{} // signals that the backlog cannot wait for recordDelay
 
 	mu        sync.Mutex // guards the following
 	queueTerm uint64
@@ -41,7 +46,21 @@ type recorder struct {
 	refusals refusals
 }
 
-func newRecorder(e *Engine) *recorder { return &recorder{e: e, ready: make(chan struct{}, 1)} }
+func newRecorder(e *Engine) *recorder {
+	return &recorder{e: e, node: &nodeWatch{e: e}, ready: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
+}
+
+// count notes new entries of the history. They must be archived before the ring overwrites them. It
+// does not block.
+func (r *recorder) count(entries uint64) {
+	if r.backlog.Add(entries) < historySlots/2 {
+		return
+	}
+	select {
+	case r.urgent <- struct{}{}:
+	default:
+	}
+}
 
 // put receives the observations of a committed plan. It does not block.
 func (r *recorder) put(term uint64, s sightings) {
@@ -84,7 +103,12 @@ func (r *recorder) run(ctx context.Context) {
 			return
 		case <-r.ready:
 		}
-		wait(ctx, recordDelay)
+		select {
+		case <-ctx.Done():
+		case <-r.urgent:
+		case <-time.After(recordDelay):
+		}
+		r.backlog.Store(0)
 		waiting, err := r.record(ctx)
 		if err != nil && !errors.Is(err, registry.ErrNotLeader) && !errors.Is(err, clusdb.ErrNotReady) && ctx.Err() == nil {
 			r.e.log.Warn().Err(err).Msg("failed to record incidents or the history, retrying")

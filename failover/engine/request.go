@@ -19,6 +19,9 @@ import (
 // request commits a request and waits for its reply.
 func (e *Engine) request(ctx context.Context, who registry.Who, r failover.Request) (p reply, err error) {
 	r.Who = who.User
+	if r.Kind == failover.RequestLeaveNode && r.Node == e.node && e.recorder != nil {
+		e.recorder.node.leaving.Store(true) // even if the request finds no quorum
+	}
 	data, err := e.exchange(ctx, who, repliesAt, 0, func(tx *registry.Tx, id string) error {
 		r.ID = id
 		return errors.Join(asked(tx, &r), put(tx, requestsAt+id, r))

@@ -232,9 +232,15 @@ func (s *source) ofInterface(n names, id string, data []byte) *Event {
 // ofDecision returns the event of an entry of the history. The first placement of a group has none,
 // and neither has what node-up and node-down report.
 func ofDecision(n names, data []byte) *Event {
-	var entry client.HistoryEntry // the client's form of an engine.Entry
+	var entry struct { // of an engine.Entry
+		client.HistoryEntry
+		Observed *struct{} // set if it is no decision
+	}
 	a := &entry.Action
-	if json.Unmarshal(data, &entry) != nil || a.Move != nil && a.Move.From == 0 {
+	if json.Unmarshal(data, &entry) != nil || entry.Observed != nil {
+		return nil
+	}
+	if a.Move != nil && a.Move.From == 0 {
 		return nil
 	}
 	if x := failover.NodeEvent(a.Event); x == failover.NodeCameUp || x == failover.NodeLost || x == failover.NodeStopped {

@@ -96,7 +96,8 @@ func TestEvents(t *testing.T) {
 	set(groupRecord+"g", failover.GroupLive{Owner: 1, State: failover.GroupOnline})
 	set(schema.VolatileInterface+"i", []byte{byte(detect.InterfaceUp)})
 	set(historyRecord+"0000", moved(0))
-	set(historyRecord+"0001", moved(2))
+	set(historyRecord+"0001", engine.Entry{Action: failover.Action{Kind: failover.ActionNote}, Observed: &engine.Observation{}})
+	set(historyRecord+"0002", moved(2))
 	for _, want := range []string{
 		"C1 resource-failed warning: resource r has failed on N1 (it rains)",
 		"C1 group-failed error: group g has failed on N1 ()",

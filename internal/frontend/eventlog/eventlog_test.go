@@ -5,9 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
+	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -48,22 +52,66 @@ func loss(observer uint32) *engine.Entry {
 	return e
 }
 
+func ofNode(event failover.NodeEvent) *engine.Entry {
+	return entry(failover.Action{Kind: failover.ActionNote, Event: event, Node: 3, Reason: failover.Reason{Cause: "a cause", Rule: "a rule"}})
+}
+
+func moveOfKind(kind failover.MoveKind) *engine.Entry {
+	e := move(1, 2)
+	e.Action.Move.Kind = kind
+	return e
+}
+
+func abandonedMove(observer uint32) *engine.Entry {
+	e := entry(failover.Action{Kind: failover.ActionNote, Text: "move abandoned", Reason: failover.Reason{Rule: "no node"}})
+	e.Observer = observer
+	return e
+}
+
+func observation(kind engine.ObservationKind) *engine.Entry {
+	e := entry(failover.Action{Kind: failover.ActionNote, Node: 3, Reason: failover.Reason{Cause: "a cause"}})
+	e.ResourceName = "App"
+	e.Observed = &engine.Observation{Kind: kind, Interface: "N3 - eth0", Network: "LAN"}
+	return e
+}
+
+func witnessFailure() *engine.Entry {
+	e := failure(failover.FailureNote{New: true})
+	e.Action.Failure.Type = "File Share Witness"
+	return e
+}
+
 func TestEventsOfEntries(t *testing.T) {
+	const moved = "41 1641 N2 Web|N1|N2|asked; named"
 	const failed = "41 1069 N2 App|Web|Generic Application|App failed; it restarts"
 	const stalled = "42 1205 N2 Web|App failed; no restart"
 	for name, c := range map[string]struct {
 		entry *engine.Entry
 		want  []string
 	}{
-		"move":                   {move(1, 2), []string{"41 1641 N2 Web|N1|N2|asked; named"}},
+		"move":                   {move(1, 2), []string{moved}},
 		"first placement":        {move(0, 2), nil},
 		"failure":                {failure(failover.FailureNote{New: true}), []string{failed}},
 		"last failure":           {lastFailure(), []string{failed, stalled, "43 1254 N2 Web|2 of 2"}},
 		"failure decided again":  {failure(failover.FailureNote{Stalled: "no restart"}), []string{stalled}},
 		"loss":                   {loss(1), []string{"41 1135 N1 N3|no lease"}},
 		"loss in an older entry": {loss(0), []string{"41 1135 N3 N3|no lease"}},
-		"orderly stop of a node": {entry(failover.Action{Kind: failover.ActionNote, Event: failover.NodeStopped, Node: 3}), nil},
-		"decision about a group": {entry(failover.Action{Kind: failover.ActionNote, Text: "move abandoned"}), nil},
+		"orderly stop of a node": {ofNode(failover.NodeStopped), []string{"41 1063 N3 N3"}},
+		"eviction":               {ofNode(failover.NodeEvicted), []string{"41 1011 N3 N3|a cause"}},
+		"quarantine":             {ofNode(failover.NodeQuarantined), []string{"41 1672 N3 N3|a rule"}},
+		"pause":                  {ofNode(failover.NodeWasPaused), nil},
+		"failover":               {moveOfKind(failover.MoveFailover), []string{moved, "42 1153 N2 Web|N1|N2|asked; named"}},
+		"failback":               {moveOfKind(failover.MoveFailback), []string{moved, "42 1154 N2 Web|N1|N2|asked; named"}},
+		"abandoned move":         {abandonedMove(1), []string{"41 1155 N1 Web|no node"}},
+		"older abandoned move":   {abandonedMove(0), nil},
+		"other decision":         {entry(failover.Action{Kind: failover.ActionNote, Text: "failovers reset"}), nil},
+		"lost quorum":            {observation(engine.ObservedQuorumLost), []string{"41 1177 N3 N3|a cause"}},
+		"group online":           {observation(engine.ObservedGroupOnline), []string{"41 1201 N3 Web"}},
+		"failed interface":       {observation(engine.ObservedInterfaceFailed), []string{"41 1127 N3 N3 - eth0|N3|LAN"}},
+		"failed DNS update":      {observation(engine.ObservedDNSFailure), []string{"41 1196 N3 App|a cause"}},
+		"later release's kind":   {observation("unknown"), nil},
+
+		"failed witness": {witnessFailure(), []string{"41 1069 N2 App|Web|File Share Witness|App failed; it restarts", "44 1562 N2 App|App failed"}},
 	} {
 		var got []string
 		for _, e := range newCatalog().events(10, c.entry) {
@@ -75,6 +123,38 @@ func TestEventsOfEntries(t *testing.T) {
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+// An event that a node reports late has the time at which it happened.
+func TestTimeOfLateEvent(t *testing.T) {
+	e := observation(engine.ObservedQuorumLost)
+	e.Time = time.Now()
+	e.Observed.Time = e.Time.Add(-time.Hour)
+	if got := newCatalog().events(0, e)[0].Time; !got.Equal(e.Observed.Time) {
+		t.Errorf("got %v, want %v", got, e.Observed.Time)
+	}
+}
+
+// The manual lists each event with its channel, level and fields, and each message shows all fields.
+func TestManualListsEvents(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/reference/event-log.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	levels := map[even6.Level]string{even6.Critical: "Critical", even6.Error: "Error", even6.Warning: "Warning", even6.Information: "Information"}
+	all := newCatalog().provider.Definitions
+	for _, d := range all {
+		row := fmt.Sprintf("(?m)^\\| %d \\| %s \\| %s \\|.*\\| `%s` \\|$", d.ID, path.Base(d.Channel.Name), levels[d.Level], strings.Join(d.Fields, "`, `"))
+		if !regexp.MustCompile(row).Match(page) {
+			t.Errorf("the manual has no row like %s", row)
+		}
+		if strings.Count(d.Message, "%") != len(d.Fields) || !strings.Contains(d.Message, fmt.Sprint("%", len(d.Fields))) {
+			t.Errorf("the message %q does not fit the fields %q", d.Message, d.Fields)
+		}
+	}
+	if rows := regexp.MustCompile(`(?m)^\| \d{4} \|`).FindAll(page, -1); len(rows) != len(all) {
+		t.Errorf("the manual has %d events, and the catalog %d", len(rows), len(all))
 	}
 }
 

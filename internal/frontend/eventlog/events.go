@@ -4,66 +4,25 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/oiweiwei/go-msrpc/midl/uuid"
-
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/api/location"
+	"clusd/internal/api/names"
 	"clusd/internal/api/output"
 	"clusd/internal/winproto/even6"
 )
 
-// catalog holds the provider and its kinds of events. The names and numbers are those of Windows.
-type catalog struct {
-	provider *even6.Provider
-
-	resourceFailed, nodeLost, groupFailed, failoversUsedUp, groupMoved *even6.Definition
-}
-
-func newCatalog() *catalog {
-	const name = "Microsoft-Windows-FailoverClustering"
-	system := &even6.Channel{Name: "System", ID: 8, Keyword: 1 << 63, System: true}
-	operational := &even6.Channel{Name: name + "/Operational", ID: 16, Keyword: 1 << 62}
-	c := &catalog{
-		resourceFailed: &even6.Definition{
-			ID: 1069, Channel: system, Level: even6.Error,
-			Fields:  []string{"ResourceName", "ResourceGroup", "ResTypeDll", "Reason"},
-			Message: "Resource '%1' of type '%3' in group '%2' has failed. Reason: %4",
-		},
-		nodeLost: &even6.Definition{
-			ID: 1135, Channel: system, Level: even6.Critical,
-			Fields:  []string{"NodeName", "Reason"},
-			Message: "The cluster has lost node '%1'. Reason: %2",
-		},
-		groupFailed: &even6.Definition{
-			ID: 1205, Channel: system, Level: even6.Error,
-			Fields:  []string{"ResourceGroup", "Reason"},
-			Message: "Group '%1' stays failed. Reason: %2",
-		},
-		failoversUsedUp: &even6.Definition{
-			ID: 1254, Channel: system, Level: even6.Error,
-			Fields:  []string{"ResourceGroup", "Reason"},
-			Message: "Group '%1' does not fail over again. Reason: %2",
-		},
-		groupMoved: &even6.Definition{
-			ID: 1641, Channel: operational, Level: even6.Information,
-			Fields:  []string{"ResourceGroup", "SourceNode", "DestinationNode", "Reason"},
-			Message: "Group '%1' has moved from node '%2' to node '%3'. Reason: %4",
-		},
-	}
-	c.provider = &even6.Provider{
-		Name: name, GUID: *uuid.MustParse("baf908ea-3421-4ca9-9b84-6689b8c6f85f"),
-		Channels:    []*even6.Channel{system, operational},
-		Definitions: []*even6.Definition{c.resourceFailed, c.nodeLost, c.groupFailed, c.failoversUsedUp, c.groupMoved},
-	}
-	return c
-}
-
 // Each entry of the history has recordsPerEntry record numbers, and each of its events has a fixed
 // slot among them. Clients store the numbers in bookmarks, so these constants must not change.
 const (
-	slotMain = iota
-	slotGroupFailed
-	slotFailoversUsedUp
+	slotMain = 0
+
+	// Further slots of a failure.
+	slotGroupFailed     = 1
+	slotFailoversUsedUp = 2
+	slotWitnessFailed   = 3
+
+	slotKindOfMove = 1
 
 	recordsPerEntry = 4
 )
@@ -83,34 +42,117 @@ func nodeOf(e *engine.Entry) uint32 {
 	}
 }
 
-// events returns the events of an entry, in order of their numbers. Most entries have none.
+var observationEvents = map[engine.ObservationKind]uint16{
+	engine.ObservedClusterFormed:        clusterFormed,
+	engine.ObservedQuorumLost:           quorumLost,
+	engine.ObservedDiskFull:             databaseDiskFull,
+	engine.ObservedStoreDamaged:         databaseDamaged,
+	engine.ObservedGroupOnline:          groupOnline,
+	engine.ObservedGroupOffline:         groupOffline,
+	engine.ObservedMaintenanceBegan:     maintenanceBegan,
+	engine.ObservedMaintenanceEnded:     maintenanceEnded,
+	engine.ObservedEmbeddedFailure:      applicationUnhealthy,
+	engine.ObservedDNSFailure:           dnsUpdateFailed,
+	engine.ObservedInterfaceUp:          interfaceUp,
+	engine.ObservedInterfaceUnreachable: interfaceUnreachable,
+	engine.ObservedInterfaceFailed:      interfaceFailed,
+	engine.ObservedNetworkUp:            networkUp,
+	engine.ObservedNetworkPartitioned:   networkPartitioned,
+	engine.ObservedNetworkDown:          networkDown,
+}
+
+var nodeEvents = map[failover.NodeEvent]uint16{ //nolint:exhaustive // Windows has no numbers for the others
+	failover.NodeJoined:      nodeAdded,
+	failover.NodeEvicted:     nodeEvicted,
+	failover.NodeCameUp:      nodeCameUp,
+	failover.NodeStopped:     nodeStopped,
+	failover.NodeLost:        nodeLost,
+	failover.NodeQuarantined: nodeQuarantined,
+	failover.NodeDrainFailed: drainFailed,
+}
+
+var moveEvents = map[failover.MoveKind]uint16{ //nolint:exhaustive // the others are only moves
+	failover.MoveFailover: groupFailedOver,
+	failover.MoveNodeLoss: groupFailedOver,
+	failover.MoveFailback: groupFailedBack,
+}
+
+// events returns the events of an entry, in order of their numbers. Many entries have none.
 func (c *catalog) events(position uint64, e *engine.Entry) (list []even6.Event) {
-	a := &e.Action
-	node := func(id uint32) string { return cmp.Or(e.NodeNames[id], fmt.Sprint(id)) }
-	group := cmp.Or(e.GroupName, a.Group) // an entry of an early release has no names
-	add := func(slot uint64, d *even6.Definition, values ...string) {
-		list = append(list, even6.Event{
-			Definition: d, Record: position*recordsPerEntry + slot + 1, Time: e.Time, Computer: node(nodeOf(e)), Values: values,
-		})
+	add := func(slot uint64, id uint16, cause, consequence string) {
+		d := c.byID[id]
+		if d == nil { // the entry has no such event
+			return
+		}
+		event := even6.Event{Definition: d, Record: position*recordsPerEntry + slot + 1, Time: e.Time, Computer: nodeName(e, nodeOf(e))}
+		if e.Observed != nil && !e.Observed.Time.IsZero() {
+			event.Time = e.Observed.Time
+		}
+		why := reason(cause, consequence)
+		for _, field := range d.Fields {
+			event.Values = append(event.Values, value(e, field, why))
+		}
+		list = append(list, event)
 	}
+	a := &e.Action
+	cause, rule := a.Reason.Cause, a.Reason.Rule
 	switch f := a.Failure; {
-	case a.Event == failover.NodeLost:
-		add(slotMain, c.nodeLost, node(a.Node), reason(a.Reason.Cause, ""))
+	case e.Observed != nil:
+		add(slotMain, observationEvents[e.Observed.Kind], cause, "")
+	case a.Event == failover.NodeQuarantined, a.Event == failover.NodeDrainFailed:
+		add(slotMain, nodeEvents[a.Event], rule, a.Reason.Considered)
+	case a.Event != "":
+		add(slotMain, nodeEvents[a.Event], cause, "")
 	case a.Move != nil && a.Move.From != failover.NodeNone && a.Move.To != failover.NodeNone:
-		add(slotMain, c.groupMoved, group, node(a.Move.From), node(a.Move.To), reason(a.Reason.Cause, a.Reason.Rule))
+		add(slotMain, groupMoved, cause, rule)
+		add(slotKindOfMove, moveEvents[a.Move.Kind], cause, rule)
 	case f != nil:
 		if f.New {
-			add(slotMain, c.resourceFailed, f.Resource, group, f.Type, reason(a.Reason.Cause, a.Reason.Rule))
+			add(slotMain, resourceFailed, cause, rule)
 		}
 		if f.Stalled != "" {
-			add(slotGroupFailed, c.groupFailed, group, reason(a.Reason.Cause, f.Stalled))
+			add(slotGroupFailed, groupFailed, cause, f.Stalled)
 		}
 		if f.FailoversUsedUp != "" {
-			add(slotFailoversUsedUp, c.failoversUsedUp, group, reason(f.FailoversUsedUp, ""))
+			add(slotFailoversUsedUp, failoversUsedUp, f.FailoversUsedUp, "")
 		}
+		if f.New && names.Equal(f.Type, location.TypeShare) {
+			add(slotWitnessFailed, shareWitnessFailed, cause, "")
+		}
+	case a.GivesUpMove() && e.Observer != failover.NodeNone: // older entries name no node
+		add(slotMain, moveGivenUp, cause, rule)
 	}
 	return list
 }
+
+// value returns a field of an entry's event.
+func value(e *engine.Entry, field, why string) string {
+	a := &e.Action
+	switch field {
+	case fieldResource:
+		if a.Failure != nil {
+			return a.Failure.Resource
+		}
+		return e.ResourceName
+	case fieldType:
+		return a.Failure.Type
+	case fieldGroup:
+		return cmp.Or(e.GroupName, a.Group) // an entry of an early release has no names
+	case fieldNode:
+		return nodeName(e, a.Node)
+	case fieldSource:
+		return nodeName(e, a.Move.From)
+	case fieldDestination:
+		return nodeName(e, a.Move.To)
+	case fieldInterface:
+		return e.Observed.Interface
+	case fieldNetwork:
+		return e.Observed.Network
+	}
+	return why
+}
+
+func nodeName(e *engine.Entry, id uint32) string { return cmp.Or(e.NodeNames[id], fmt.Sprint(id)) }
 
 // reason joins a cause and its consequence. It drops the output of a resource, which may hold
 // secrets.
