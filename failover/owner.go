@@ -69,15 +69,12 @@ func (s *State) dropStaleMoves(g string) {
 	s.dropFailback(g, func(n uint32) bool { return !s.up(n) || n == l.Owner })
 }
 
-// The texts of the notes about moves that did not take place. They are stored, so they must not change.
-const (
-	noteMoveAbandoned       = "move abandoned"
-	noteQueuedMoveCancelled = "queued move cancelled"
-)
+// noteQueuedMoveCancelled is stored in the history, so it must not change.
+const noteQueuedMoveCancelled = "queued move cancelled"
 
-// GivesUpMove reports whether the action is the note about a move that did not take place.
-func (a *Action) GivesUpMove() bool {
-	return a.Kind == ActionNote && (a.Text == noteMoveAbandoned || a.Text == noteQueuedMoveCancelled)
+// CancelsQueuedMove reports whether the action is the note about a queued move that was cancelled.
+func (a *Action) CancelsQueuedMove() bool {
+	return a.Kind == ActionNote && a.Text == noteQueuedMoveCancelled
 }
 
 func (s *State) dropQueued(g, rule string) {
@@ -134,7 +131,7 @@ func (s *State) stay(g string, why Reason) {
 			s.editResource(r).Input = nil // a later stop must not use the input of the move
 		}
 	}
-	s.note(g, noteMoveAbandoned, why)
+	s.note(g, "move abandoned", why)
 	s.resumeGroup(g)
 }
 

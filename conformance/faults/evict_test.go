@@ -78,7 +78,7 @@ func TestEvictDown(t *testing.T) {
 	}
 	// The accounts and their audit trail belong to the machine. The guardian uses the directory
 	// run.
-	if want := []string{"db.evicted-1", "db.evicted-1.key", "run", "trail-0.jsonl", "users.json", "users.json.lock"}; !slices.Equal(names, want) {
+	if want := []string{"db.evicted-1", "db.evicted-1.key", "outage.json", "run", "trail-0.jsonl", "users.json", "users.json.lock"}; !slices.Equal(names, want) {
 		t.Errorf("the evicted node has %q, want %q", names, want)
 	}
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/oiweiwei/go-msrpc/dcerpc"
 	"github.com/oiweiwei/go-msrpc/msrpc/binxml"
@@ -161,7 +162,7 @@ rpc.bind(even6.MSRPC_UUID_EVEN6)
 
 flags = even6.EvtQueryChannelName | even6.EvtReadOldestToNewest
 request = even6.EvtRpcQueryNext()
-request["LogQuery"] = even6.hEvtRpcRegisterLogQuery(rpc, "System\0", flags, "*[System[Level=2]]\0")["Handle"]
+request["LogQuery"] = even6.hEvtRpcRegisterLogQuery(rpc, "System\0", flags, "*[System[Level=2] and EventData/Data='Shop']\0")["Handle"]
 request["NumRequestedRecords"] = 10
 batch = rpc.request(request)
 data = b"".join(batch["ResultBuffer"])
@@ -174,6 +175,9 @@ except even6.DCERPCSessionError as e:
     assert e.get_error_code() == 259, e
 even6.hEvtRpcClose(rpc, request["LogQuery"])
 `
+
+// shopOnSecond are the events that failShop leaves on the second node.
+const shopOnSecond = "1641 1201 1069 1205 1254"
 
 // failShop moves the group Shop from the first node to the second, where it fails for good.
 func failShop(t *testing.T, c *nodes.Cluster) {
@@ -203,11 +207,12 @@ func TestEventLog(t *testing.T) {
 	c := start(t, nodes.Options{})
 	first, second := c.Nodes[0], c.Nodes[1]
 	failShop(t, c)
-	events := awaitEvents(t, []*nodes.Node{second, first}, "1641 1069 1205 1254", "")[0]
+	events := awaitEvents(t, []*nodes.Node{second, first}, shopOnSecond, "1201 1204")[0]
 
 	log := dialEventLog(t, second, dcerpc.WithSeal())
 	for i, want := range []string{
 		fmt.Sprintf("Group 'Shop' has moved from node '%s' to node '%s'. Reason: ", first, second),
+		"Group 'Shop' has come online.",
 		fmt.Sprintf("Resource 'App' of type 'Generic Application' in group 'Shop' has failed. Reason: App failed on %s", second),
 		"Group 'Shop' stays failed. Reason: App failed",
 		"Group 'Shop' does not fail over again. Reason: FailoverThreshold is used up (0 of 0",
@@ -230,8 +235,8 @@ func TestEventLog(t *testing.T) {
 		}
 		read = append(read, e)
 	}
-	if fmt.Sprint(read) != fmt.Sprint(events[1:]) {
-		t.Errorf("impacket has read %+v, and go-msrpc %+v", read, events[1:])
+	if fmt.Sprint(read) != fmt.Sprint(events[2:]) {
+		t.Errorf("impacket has read %+v, and go-msrpc %+v", read, events[2:])
 	}
 	checkEventLogRefusals(t, c, log)
 }
@@ -263,4 +268,46 @@ func checkEventLogRefusals(t *testing.T, c *nodes.Cluster, log *eventClient) {
 		}
 		return err
 	})
+}
+
+// awaitOnEach waits until each node has the given number of events for a filter, and returns them.
+func awaitOnEach(t *testing.T, c *nodes.Cluster, channel, filter string, count int) (merged []loggedEvent) {
+	t.Helper()
+	for _, n := range c.Nodes {
+		log := dialEventLog(t, n, dcerpc.WithSeal())
+		nodes.Wait(t, func() error {
+			events, err := log.query(channel, filter, oldestFirst, 100)
+			if err == nil && len(events) != count {
+				return fmt.Errorf("%s has %+v for %s, want %d events", n, events, filter, count)
+			}
+			merged = append(merged, events...)
+			return err
+		})
+	}
+	return merged
+}
+
+const lostQuorum = "*[System[EventID=1177 and Level=1]]"
+
+func TestEventLogOfLostQuorum(t *testing.T) {
+	c := start(t, nodes.Options{Nodes: 3})
+	c.WaitVoters(t, c.Nodes[0])
+	awaitOnEach(t, c, "System", lostQuorum, 0)
+	for k := range c.Network.Interconnects() {
+		if err := c.Network.SetPorts(k, nodes.PortFault{Dead: true}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	time.Sleep(12 * time.Second) // two leases
+	if err := c.Network.RepairSwitch(); err != nil {
+		t.Fatal(err)
+	}
+	c.WaitActive(t)
+	for i, e := range awaitOnEach(t, c, "System", lostQuorum, 1) {
+		n := c.Nodes[i]
+		text, err := dialEventLog(t, n, dcerpc.WithSeal()).message(e)
+		if want := fmt.Sprintf("Node '%s' has lost quorum. Reason: its lease ended", n); err != nil || !strings.HasPrefix(text, want) {
+			t.Errorf("%+v has the message %q, %v; want %q", e, text, err, want)
+		}
+	}
 }

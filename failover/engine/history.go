@@ -21,7 +21,7 @@ type Entry struct {
 	ResourceName string            `json:"resourceName,omitempty"`
 	NodeNames    map[uint32]string `json:"nodeNames,omitempty"`
 
-	// Observer is the node that has recorded the loss of a node, or a move that was given up. It is
+	// Observer is the node that has recorded the loss of a node, or the end of a queued move. It is
 	// NodeNone in other entries, and may be in those of earlier releases.
 	Observer uint32 `json:"observer,omitempty"`
 
@@ -41,7 +41,7 @@ func newEntry(c *failover.Config, planner uint32, wall time.Time, now time.Durat
 	if a.Failure != nil {
 		nodes = append(nodes, a.Failure.Node)
 	}
-	if a.Event == failover.NodeLost || a.GivesUpMove() {
+	if a.Event == failover.NodeLost || a.CancelsQueuedMove() {
 		e.Observer = planner
 		nodes = append(nodes, planner)
 	}

@@ -25,7 +25,7 @@ const (
 	nodeLost             = 1135
 	groupFailedOver      = 1153
 	groupFailedBack      = 1154
-	moveGivenUp          = 1155
+	queuedMoveCancelled  = 1155
 	quorumLost           = 1177
 	dnsUpdateFailed      = 1196
 	groupOnline          = 1201
@@ -83,7 +83,7 @@ var definitions = []struct {
 	{nodeLost, even6.Critical, []string{fieldNode, fieldReason}, "The cluster has lost node '%1'. Reason: %2"},
 	{groupFailedOver, even6.Information, moveFields, "Group '%1' has failed over from node '%2' to node '%3'. Reason: %4"},
 	{groupFailedBack, even6.Information, moveFields, "Group '%1' has failed back from node '%2' to node '%3'. Reason: %4"},
-	{moveGivenUp, even6.Warning, []string{fieldGroup, fieldReason}, "A move of group '%1' was given up. Reason: %2"},
+	{queuedMoveCancelled, even6.Warning, []string{fieldGroup, fieldReason}, "The queued move of group '%1' was cancelled. Reason: %2"},
 	{quorumLost, even6.Critical, []string{fieldNode, fieldReason}, "Node '%1' has lost quorum. Reason: %2"},
 	{dnsUpdateFailed, even6.Error, []string{fieldResource, fieldReason}, "The DNS update of resource '%1' has failed. Reason: %2"},
 	{groupOnline, even6.Information, []string{fieldGroup}, "Group '%1' has come online."},

@@ -62,8 +62,8 @@ func moveOfKind(kind failover.MoveKind) *engine.Entry {
 	return e
 }
 
-func abandonedMove(observer uint32) *engine.Entry {
-	e := entry(failover.Action{Kind: failover.ActionNote, Text: "move abandoned", Reason: failover.Reason{Rule: "no node"}})
+func cancelledMove(observer uint32) *engine.Entry {
+	e := entry(failover.Action{Kind: failover.ActionNote, Text: "queued move cancelled", Reason: failover.Reason{Rule: "no node"}})
 	e.Observer = observer
 	return e
 }
@@ -102,9 +102,9 @@ func TestEventsOfEntries(t *testing.T) {
 		"pause":                  {ofNode(failover.NodeWasPaused), nil},
 		"failover":               {moveOfKind(failover.MoveFailover), []string{moved, "42 1153 N2 Web|N1|N2|asked; named"}},
 		"failback":               {moveOfKind(failover.MoveFailback), []string{moved, "42 1154 N2 Web|N1|N2|asked; named"}},
-		"abandoned move":         {abandonedMove(1), []string{"41 1155 N1 Web|no node"}},
-		"older abandoned move":   {abandonedMove(0), nil},
-		"other decision":         {entry(failover.Action{Kind: failover.ActionNote, Text: "failovers reset"}), nil},
+		"cancelled move":         {cancelledMove(1), []string{"41 1155 N1 Web|no node"}},
+		"older cancelled move":   {cancelledMove(0), nil},
+		"other decision":         {entry(failover.Action{Kind: failover.ActionNote, Text: "move abandoned"}), nil},
 		"lost quorum":            {observation(engine.ObservedQuorumLost), []string{"41 1177 N3 N3|a cause"}},
 		"group online":           {observation(engine.ObservedGroupOnline), []string{"41 1201 N3 Web"}},
 		"failed interface":       {observation(engine.ObservedInterfaceFailed), []string{"41 1127 N3 N3 - eth0|N3|LAN"}},

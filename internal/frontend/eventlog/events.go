@@ -119,8 +119,8 @@ func (c *catalog) events(position uint64, e *engine.Entry) (list []even6.Event) 
 		if f.New && names.Equal(f.Type, location.TypeShare) {
 			add(slotWitnessFailed, shareWitnessFailed, cause, "")
 		}
-	case a.GivesUpMove() && e.Observer != failover.NodeNone: // older entries name no node
-		add(slotMain, moveGivenUp, cause, rule)
+	case a.CancelsQueuedMove() && e.Observer != failover.NodeNone: // older entries name no node
+		add(slotMain, queuedMoveCancelled, cause, rule)
 	}
 	return list
 }
