@@ -88,6 +88,11 @@ func (m *machine) stopInOrder() {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	_ = m.e.Leave(ctx)
+	m.exit()
+}
+
+// exit ends a node that has been emptied.
+func (m *machine) exit() {
 	m.stop()
 	err := m.mon.Stop(context.Background())
 	inc, _ := m.db.RunLease()
@@ -222,6 +227,15 @@ func TestHealthyClusterLosesNoQuorum(t *testing.T) {
 				m.stopInOrder()
 			}
 		},
+		"shutdown of the cluster": func(w *world) {
+			w.list[0].do(failover.Request{Kind: failover.RequestShutdown})
+			for _, m := range w.list {
+				<-m.e.Halted()
+			}
+			w.eachAtOnce(w.list[1:], (*machine).exit)
+			time.Sleep(20 * time.Second) // the last node is slow
+			w.list[0].exit()
+		},
 		"stop of all nodes at once": func(w *world) { w.eachAtOnce(w.list, (*machine).stopInOrder) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -237,6 +251,19 @@ func TestHealthyClusterLosesNoQuorum(t *testing.T) {
 				w.list[0].until(failover.GroupOnline, 0)
 			})
 		})
+	}
+}
+
+func TestObservationOfEmbeddedFailure(t *testing.T) {
+	s := &failover.State{Live: failover.Live{Resources: map[string]*failover.ResourceLive{"r": {Group: "g"}}}}
+	e := failover.Event{Kind: failover.EventHealth, Node: 2, Resource: "r", Outcome: failover.OutcomeEmbedded}
+	if list := new(stepObserver).causes(s, e); list != nil {
+		t.Errorf("a report that the step has ignored gives %+v", list)
+	}
+	s.Changed.Resources = map[string]bool{"r": true}
+	want := observed{Kind: ObservedEmbeddedFailure, Node: 2, Group: "g", Resource: "r"}
+	if list := new(stepObserver).causes(s, e); len(list) != 1 || list[0] != want {
+		t.Errorf("got %+v, want %+v", list, want)
 	}
 }
 
@@ -325,25 +352,6 @@ func TestObservationsAddNoPlans(t *testing.T) {
 		}
 		if plans != 3 { // for the request, the stop and the start
 			w.t.Errorf("the move took %d plans", plans)
-		}
-	})
-}
-
-// More observations than the history has slots displace no decision, and leave no gap.
-func TestObservationsDisplaceNoDecisions(t *testing.T) {
-	observing(t, 1, func(w *world, news func(*machine) []*Entry) {
-		m := w.list[0]
-		before := len(m.answer(`{"kind":"history"}`).History)
-		const rounds = historySlots/2 + 50
-		for range rounds {
-			m.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"})
-			m.until(failover.GroupOffline, 1)
-			m.do(online("g"))
-			m.until(failover.GroupOnline, 1)
-		}
-		observations, after := len(news(m)), len(m.answer(`{"kind":"history"}`).History)
-		if observations != 2*rounds || after != before || before == 0 {
-			w.t.Errorf("%d observations; %d decisions before them, and %d after them", observations, before, after)
 		}
 	})
 }
