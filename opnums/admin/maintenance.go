@@ -126,16 +126,17 @@ func (s *Session) storedMaintenance(tx *registry.Tx, r *entry) (uint32, error) {
 	if err != nil {
 		return 0, err
 	}
-	inherited := map[registry.KeyID]uint32{registry.Root: failover.MaintenanceCluster}
+	mode, ownErr := ownMaintenance(tx, r.key)
+	inCluster, clusterErr := inMaintenance(tx, registry.Root)
+	if inCluster {
+		mode |= failover.MaintenanceCluster
+	}
+	inGroup := false
 	if g, ok := groups.holderOf(r.id); ok {
-		inherited[g.key] = failover.MaintenanceGroup
+		inGroup, err = inMaintenance(tx, g.key)
 	}
-	mode, err := ownMaintenance(tx, r.key)
-	for key, bit := range inherited {
-		on, failed := inMaintenance(tx, key)
-		if err = errors.Join(err, failed); on {
-			mode |= bit
-		}
+	if inGroup {
+		mode |= failover.MaintenanceGroup
 	}
-	return mode, err
+	return mode, errors.Join(ownErr, clusterErr, err)
 }
