@@ -2,6 +2,7 @@ package recorder
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"reflect"
@@ -99,6 +100,9 @@ func (d *describer) list(parent reflect.Value, name string, v reflect.Value) any
 		data := make([]byte, v.Len())
 		reflect.Copy(reflect.ValueOf(data), v)
 		return d.bytes(parent, name, data)
+	case element == reflect.Uint16 && d.policy.texts.has(name):
+		data, _ := binary.Append(nil, binary.LittleEndian, v.Interface()) // numbers have a fixed size
+		return texts(data)
 	case element == reflect.Uint16:
 		return recording.Buffer{Size: 2 * v.Len(), Withheld: v.Len() > 0}
 	}

@@ -59,8 +59,8 @@ var (
 	}
 	rpcPolicies = map[string]interfacePolicy{
 		recording.ClusAPI: {texts: newSet(`ClusterName, CSDVersion, DependencyExpression, DeviceName, DisplayName, DLLName, GroupName,
-			GroupSetName, ID, InterfaceName, KeyName, Name, NetInterfaceName, NetworkIDs, NetworkName, NewClusterName, NodeName, ObjectID,
-			Owner, OwnerID, OwnerName, ParentID, PathName, ResourceName, ResourceType, SubKey, Type, TypeName, ValueName, VendorID, VolumeName`)},
+			GroupSetName, ID, InterfaceName, KeyName, Name, NetInterfaceName, NetworkIDs, NetworkName, NewClusterName, NodeList, NodeName,
+			ObjectID, Owner, OwnerID, OwnerName, ParentID, PathName, ResourceName, ResourceType, SubKey, Type, TypeName, ValueName, VendorID, VolumeName`)},
 		"winreg":   {texts: newSet(`Name, SubKey`)},
 		"svcctl":   {texts: newSet(`Account, Database, Dependencies, DisplayName, Group, LoadOrderGroup, Machine, Name`), bytes: newSet(`Buffer`)},
 		"eventlog": {texts: newSet(`LogFile, Name, Names, Path, Publisher`), queries: newSet(`Bookmark, Filter, Query`)},

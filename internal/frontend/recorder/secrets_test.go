@@ -105,7 +105,7 @@ func describeAsText(t *testing.T, request, v reflect.Value) string {
 
 // Every buffer of every method gets each secret, as each type of registry value.
 func TestBuffersOfAllMethods(t *testing.T) {
-	listsOfNames := []string{"CreateGroupEnumIn", "CreateResourceEnumIn", "SetGroupNodeListIn", "SetGroupNodeListV2In"}
+	listsOfNames := []string{"CreateGroupEnumIn", "CreateResourceEnumIn", "SetGroupNodeListV2In"}
 	checked := 0
 	for _, m := range wire.Methods() {
 		for _, zero := range []any{m.In, m.Out} {

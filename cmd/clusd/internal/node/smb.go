@@ -45,7 +45,7 @@ func (s *Service) openSMB(c *config.Config, logs *logging.Loggers) {
 		Security: s.service.ClusterSecurity, Throttle: s.epm.server.Throttle(),
 		RPC: msrpc.Config{
 			Interfaces: s.pipeInterfaces(c, logs, s.domainFinder(c)), Mechanisms: s.mechanisms,
-			Logger: log, Audit: logs.Audit, Refused: s.metrics.CountRefusal, Observer: unsupported{s.refusals},
+			Logger: log, Audit: logs.Audit, Refused: s.metrics.CountRefusal, Observer: unsupported{s.refusals}, Tracer: s.recorder,
 		},
 	}
 	if c.Policy != config.PolicyKerberos {
