@@ -79,7 +79,7 @@ type PageRequest struct {
 
 // Page answers a PageRequest. Data is shorter than PageBytes only at the end of the part.
 type Page struct {
-	Data    []byte `json:"data"`
+	Data    []byte `json:"data,omitempty"`
 	Problem string `json:"problem,omitempty"` // why the node has given no data
 }
 

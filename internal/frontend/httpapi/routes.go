@@ -100,7 +100,7 @@ func (r route) within(slots chan struct{}) route {
 func (s *Server) routes() []route {
 	return slices.Concat(s.clusterRoutes(), s.groupRoutes(), s.resourceRoutes(), s.nodeRoutes(), s.cloneRoutes(), s.applicationRoutes(),
 		s.accessRoutes(), s.membershipRoutes(), s.backupRoutes(), keyRoutes(), alertRoutes(), domainRoutes(),
-		resourceTypeRoutes(), networkRoutes(), fileServerRoutes(), removalRoutes(),
+		resourceTypeRoutes(), networkRoutes(), fileServerRoutes(), removalRoutes(), windowsRoutes(),
 	)
 }
 
