@@ -236,6 +236,11 @@ func TestHealthyClusterLosesNoQuorum(t *testing.T) {
 			time.Sleep(20 * time.Second) // the last node is slow
 			w.list[0].exit()
 		},
+		"stop that finds the others gone": func(w *world) {
+			w.eachLink(w.list, w.net.Cut)
+			w.eachAtOnce(w.list, (*machine).stopInOrder)
+			w.eachLink(w.list, w.net.Heal)
+		},
 		"stop of all nodes at once": func(w *world) { w.eachAtOnce(w.list, (*machine).stopInOrder) },
 	} {
 		t.Run(name, func(t *testing.T) {

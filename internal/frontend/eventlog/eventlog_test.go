@@ -31,9 +31,10 @@ func entry(a failover.Action) *engine.Entry {
 	return &engine.Entry{Action: a, GroupName: "Web", NodeNames: map[uint32]string{1: "N1", 2: "N2", 3: "N3"}}
 }
 
-func move(from, to uint32) *engine.Entry {
+// move returns a move to node 2.
+func move(from uint32) *engine.Entry {
 	why := failover.Reason{Cause: "asked", Rule: "named"}
-	return entry(failover.Action{Kind: failover.ActionMoved, Move: &failover.Record{From: from, To: to}, Reason: why})
+	return entry(failover.Action{Kind: failover.ActionMoved, Move: &failover.Record{From: from, To: 2}, Reason: why})
 }
 
 func failure(f failover.FailureNote) *engine.Entry {
@@ -57,7 +58,7 @@ func ofNode(event failover.NodeEvent) *engine.Entry {
 }
 
 func moveOfKind(kind failover.MoveKind) *engine.Entry {
-	e := move(1, 2)
+	e := move(1)
 	e.Action.Move.Kind = kind
 	return e
 }
@@ -89,8 +90,8 @@ func TestEventsOfEntries(t *testing.T) {
 		entry *engine.Entry
 		want  []string
 	}{
-		"move":                   {move(1, 2), []string{moved}},
-		"first placement":        {move(0, 2), nil},
+		"move":                   {move(1), []string{moved}},
+		"first placement":        {move(0), nil},
 		"failure":                {failure(failover.FailureNote{New: true}), []string{failed}},
 		"last failure":           {lastFailure(), []string{failed, stalled, "43 1254 N2 Web|2 of 2"}},
 		"failure decided again":  {failure(failover.FailureNote{Stalled: "no restart"}), []string{stalled}},
@@ -142,7 +143,7 @@ func TestManualListsEvents(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	levels := map[even6.Level]string{even6.Critical: "Critical", even6.Error: "Error", even6.Warning: "Warning", even6.Information: "Information"}
+	levels := []string{even6.Critical: "Critical", even6.Error: "Error", even6.Warning: "Warning", even6.Information: "Information"}
 	all := newCatalog().provider.Definitions
 	for _, d := range all {
 		row := fmt.Sprintf("(?m)^\\| %d \\| %s \\| %s \\|.*\\| `%s` \\|$", d.ID, path.Base(d.Channel.Name), levels[d.Level], strings.Join(d.Fields, "`, `"))
@@ -227,7 +228,7 @@ func TestReadFromAnyRecord(t *testing.T) {
 
 // The latest 100 events take 100 reads, and so do the next 100.
 func TestCostOfLatestEvents(t *testing.T) {
-	v, reads := fullView(move(1, 2))
+	v, reads := fullView(move(1))
 	from := uint64(math.MaxUint64)
 	for range 2 {
 		*reads = 0
