@@ -160,6 +160,7 @@ func Ignorable(t ObjectType) uint64 {
 	return map[ObjectType]uint64{
 		TypeCluster: 0x00b, TypeGroup: 0x200, TypeResource: 0x200, TypeNetInterface: 0x010, TypeNetwork: 0x010,
 		TypeNode: 0x080, TypeRegistry: 0x010, TypeGroupSet: 0x100,
+		TypeResourceType: 0, TypeQuorum: 0, TypeSharedVolume: 0, TypeSpacePort: 0, TypeUpgrade: 0,
 		TypeAffinityRule: math.MaxUint64, TypeFaultDomain: math.MaxUint64,
 	}[t]
 }
