@@ -12,7 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"clusd/internal/host/kdc"
+	"clusd/internal/host/dnsupdate"
 	"clusd/resmon/types"
 )
 
@@ -31,10 +31,7 @@ type update struct {
 	addrs   []netip.Addr
 }
 
-const (
-	defaultTTL = 1200 // HostRecordTTL, in seconds
-	dnsPort    = "53"
-)
+const defaultTTL = 1200 // HostRecordTTL, in seconds
 
 // updateOf builds the update from a resource's properties.
 func updateOf(r types.Resource) (update, error) {
@@ -73,7 +70,7 @@ func withPort(server string) string {
 	if _, _, err := net.SplitHostPort(server); err == nil {
 		return server
 	}
-	return net.JoinHostPort(strings.Trim(server, "[]"), dnsPort)
+	return net.JoinHostPort(strings.Trim(server, "[]"), dnsupdate.Port)
 }
 
 // checkUpdate validates the DNS properties.
@@ -104,9 +101,9 @@ func (u *update) send(ctx context.Context) error {
 	}
 	var errs []error
 	for _, addr := range u.servers {
-		s := &dnsServer{addr: addr}
+		s := dnsupdate.New(addr)
 		if key != nil {
-			s.signer, err = key.signerFor(ctx, s, u.zone)
+			err = key.authorize(ctx, s, u.zone)
 		}
 		if err == nil {
 			err = u.sendTo(ctx, s)
@@ -114,9 +111,21 @@ func (u *update) send(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		errs, err = append(errs, fmt.Errorf("DNS server %s: %w", addr, err)), nil
+		errs, err = append(errs, fmt.Errorf("DNS server %s: %w%s", addr, err, keyAdvice(key, err))), nil
 	}
 	return errors.Join(errs...)
+}
+
+// keyAdvice returns what to append to the error of an update that lacks the right key, or "".
+func keyAdvice(key updateKey, err error) string {
+	_, kerberos := key.(*kerberosKey)
+	switch refused := errors.Is(err, dnsupdate.Rcode(dns.RcodeRefused)); {
+	case refused && key == nil:
+		return "; set DnsKeyFile, unless the cluster has joined the zone's domain and so registers the name itself"
+	case !kerberos && (refused || errors.Is(err, dnsupdate.Rcode(dns.RcodeBadKey))):
+		return "; for a zone of Active Directory, join its domain and clear DnsServer, or name a keytab in DnsKeyFile"
+	}
+	return ""
 }
 
 // partialError is a failure to update an alias or a PTR record. The name itself is registered.
@@ -129,10 +138,10 @@ func registered(err error) bool { return err == nil || errors.As(err, new(*parti
 
 // sendTo updates one server. Each name has its own message, so that a refused alias neither keeps
 // the name from being registered nor is mistaken for it.
-func (u *update) sendTo(ctx context.Context, s *dnsServer) error {
+func (u *update) sendTo(ctx context.Context, s *dnsupdate.Server) error {
 	var former []netip.Addr
 	if u.reverse {
-		former = s.addresses(ctx, u.host)
+		former = s.Addresses(ctx, u.host)
 	}
 	if err := u.sendHost(ctx, s); err != nil {
 		return fmt.Errorf("update of %s: %w", u.host, err)
@@ -144,7 +153,7 @@ func (u *update) sendTo(ctx context.Context, s *dnsServer) error {
 		}
 	}
 	for _, alias := range u.dropped {
-		if err := s.remove(ctx, u.zone, u.cname(alias)); err != nil && first == nil {
+		if err := s.Change(ctx, u.zone, []dns.RR{u.cname(alias)}, nil); err != nil && first == nil {
 			first = fmt.Errorf("removal of the alias %s: %w", alias, err)
 		}
 	}
@@ -167,7 +176,7 @@ func (u *update) cname(alias string) dns.RR {
 
 // sendHost replaces the address records. It also removes a CNAME record of the name, because
 // servers ignore addresses that are added next to one and report success (RFC 2136 3.4.2.2).
-func (u *update) sendHost(ctx context.Context, s *dnsServer) error {
+func (u *update) sendHost(ctx context.Context, s *dnsupdate.Server) error {
 	var records []dns.RR
 	for _, a := range u.addrs {
 		if a.Is4() {
@@ -176,35 +185,35 @@ func (u *update) sendHost(ctx context.Context, s *dnsServer) error {
 			records = append(records, &dns.AAAA{Hdr: u.header(u.host, dns.TypeAAAA), AAAA: a.AsSlice()})
 		}
 	}
-	err := s.replace(ctx, u.zone, records, dns.TypeA, dns.TypeAAAA, dns.TypeCNAME)
-	if !errors.Is(err, rcode(dns.RcodeRefused)) {
+	err := s.Replace(ctx, u.zone, records, dns.TypeA, dns.TypeAAAA, dns.TypeCNAME)
+	if !errors.Is(err, dnsupdate.Rcode(dns.RcodeRefused)) {
 		return err
 	}
 	// The key may be limited to address records.
-	if err = s.replace(ctx, u.zone, records, dns.TypeA, dns.TypeAAAA); err != nil {
+	if err = s.Replace(ctx, u.zone, records, dns.TypeA, dns.TypeAAAA); err != nil {
 		return err
 	}
-	if target, _ := s.aliasOf(ctx, u.host); target != "" {
-		return fmt.Errorf("%w: the name is an alias of %s, and the key may not remove that CNAME record", errIgnored, target)
+	if target, _ := s.AliasOf(ctx, u.host); target != "" {
+		return fmt.Errorf("%w: the name is an alias of %s, and the key may not remove that CNAME record", dnsupdate.ErrIgnored, target)
 	}
 	return nil
 }
 
 // sendAlias replaces a CNAME record and reads it back. Servers ignore an alias whose name has other
 // records, and report success.
-func (u *update) sendAlias(ctx context.Context, s *dnsServer, alias string) error {
-	if err := s.replace(ctx, u.zone, []dns.RR{u.cname(alias)}, dns.TypeCNAME); err != nil {
+func (u *update) sendAlias(ctx context.Context, s *dnsupdate.Server, alias string) error {
+	if err := s.Replace(ctx, u.zone, []dns.RR{u.cname(alias)}, dns.TypeCNAME); err != nil {
 		return err
 	}
-	if target, exists := s.aliasOf(ctx, alias); exists && target == "" {
-		return fmt.Errorf("%w: that name has other records, which clients still get; delete them", errIgnored)
+	if target, exists := s.AliasOf(ctx, alias); exists && target == "" {
+		return fmt.Errorf("%w: that name has other records, which clients still get; delete them", dnsupdate.ErrIgnored)
 	}
 	return nil
 }
 
 // sendReverse replaces the PTR records of the name's addresses. It removes those of its former
 // addresses, unless they point to another name.
-func (u *update) sendReverse(ctx context.Context, s *dnsServer, former []netip.Addr) (first error) {
+func (u *update) sendReverse(ctx context.Context, s *dnsupdate.Server, former []netip.Addr) (first error) {
 	former = slices.DeleteFunc(former, func(a netip.Addr) bool { return slices.Contains(u.addrs, a) })
 	for i, a := range slices.Concat(u.addrs, former) {
 		name, err := dns.ReverseAddr(a.String())
@@ -212,12 +221,12 @@ func (u *update) sendReverse(ctx context.Context, s *dnsServer, former []netip.A
 			return err
 		}
 		ptr := &dns.PTR{Hdr: u.header(name, dns.TypePTR), Ptr: u.host}
-		soa, err := s.soa(ctx, name)
+		soa, err := s.SOA(ctx, name)
 		switch current := i < len(u.addrs); {
 		case err == nil && current:
-			err = s.replace(ctx, soa.Hdr.Name, []dns.RR{ptr}, dns.TypePTR)
+			err = s.Replace(ctx, soa.Hdr.Name, []dns.RR{ptr}, dns.TypePTR)
 		case err == nil:
-			err = s.remove(ctx, soa.Hdr.Name, ptr)
+			err = s.Change(ctx, soa.Hdr.Name, []dns.RR{ptr}, nil)
 		case !current:
 			continue // there is no zone to remove it from
 		}
@@ -226,38 +235,4 @@ func (u *update) sendReverse(ctx context.Context, s *dnsServer, former []netip.A
 		}
 	}
 	return first
-}
-
-// errIgnored means that a server reported success but did not store a record.
-var errIgnored = errors.New("the server ignored it")
-
-// Values of StatusDNS ([MS-ERREF] 2.2). A DNS response code is added to dnsErrorBase.
-const (
-	dnsErrorBase        = 9000
-	errorCNAMECollision = 9709
-	errorNoLogonServers = 1311
-	errorLogonFailure   = 1326
-	errorInternal       = 1359
-	errorTimeout        = 1460
-)
-
-// win32 returns the Win32 code for the outcome of an update.
-func win32(err error) uint32 {
-	var r rcode
-	var n net.Error
-	switch {
-	case err == nil:
-		return 0
-	case errors.Is(err, errIgnored):
-		return errorCNAMECollision
-	case errors.As(err, &r):
-		return dnsErrorBase + uint32(r)
-	case errors.Is(err, kdc.ErrUnreachable):
-		return errorNoLogonServers
-	case errors.Is(err, errKerberos):
-		return errorLogonFailure
-	case errors.As(err, &n):
-		return errorTimeout
-	}
-	return errorInternal
 }

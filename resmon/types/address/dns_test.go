@@ -14,6 +14,8 @@ import (
 	"github.com/miekg/dns"
 	"github.com/oiweiwei/gokrb5.fork/v9/iana/etypeID"
 	"github.com/oiweiwei/gokrb5.fork/v9/keytab"
+
+	"clusd/internal/host/dnsupdate"
 )
 
 // serveDNS starts a name server whose replies answer fills in, and returns its address.
@@ -74,7 +76,7 @@ func TestIgnoredRecords(t *testing.T) {
 		})
 		err := testUpdate(server, "www.example.test.").send(t.Context())
 		if (err == nil) != (tt.want == "") || registered(err) != tt.registered ||
-			err != nil && (!strings.Contains(err.Error(), tt.want) || win32(err) != errorCNAMECollision) {
+			err != nil && (!strings.Contains(err.Error(), tt.want) || dnsupdate.Status(err) != 9709) {
 			t.Errorf("%s: %v, want %q", name, err, tt.want)
 		}
 	}

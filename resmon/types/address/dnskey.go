@@ -5,35 +5,29 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/miekg/dns"
+	"github.com/oiweiwei/gokrb5.fork/v9/keytab"
 
+	"clusd/internal/host/dnsupdate"
+	"clusd/internal/host/kdc"
 	"clusd/internal/text/usertext"
 )
 
-const (
-	maxKeyFile = 4 << 20 // bytes
-	tsigFudge  = 300     // allowed clock skew in seconds, RFC 8945
-)
+const maxKeyFile = 4 << 20 // bytes
 
 // keytabMagic begins a Kerberos keytab.
 var keytabMagic = []byte{5, 2}
 
 // updateKey is the contents of DnsKeyFile.
 type updateKey interface {
-	// signerFor returns the signer for the updates of a zone on one server.
-	signerFor(ctx context.Context, s *dnsServer, zone string) (signer, error)
-}
-
-// signer signs messages and verifies their replies.
-type signer interface {
-	// sign adds a TSIG record to m, and gives c the means to compute it.
-	sign(c *dns.Client, m *dns.Msg)
+	// authorize makes s sign the updates of a zone with the key.
+	authorize(ctx context.Context, s *dnsupdate.Server, zone string) error
 }
 
 // key reads the key file: a Kerberos keytab, or a shared key in the format of tsig-keygen, BIND and
@@ -76,11 +70,9 @@ func (u *update) decodeKey(data []byte) (updateKey, error) {
 // tsigKey is a shared key (RFC 8945).
 type tsigKey struct{ name, algorithm, secret string }
 
-func (k *tsigKey) signerFor(context.Context, *dnsServer, string) (signer, error) { return k, nil }
-
-func (k *tsigKey) sign(c *dns.Client, m *dns.Msg) {
-	c.TsigSecret = map[string]string{k.name: k.secret}
-	m.SetTsig(k.name, k.algorithm, tsigFudge, time.Now().Unix())
+func (k *tsigKey) authorize(_ context.Context, s *dnsupdate.Server, _ string) error {
+	s.SignWith(&dnsupdate.SharedKey{Name: k.name, Algorithm: k.algorithm, Secret: k.secret})
+	return nil
 }
 
 var keyStatement = regexp.MustCompile(`(?s)key\s+"?([^"\s{]+)"?\s*\{(.*?)\}`)
@@ -108,4 +100,41 @@ func parseKey(text string) (*tsigKey, error) {
 		return nil, errors.New("the key has no secret")
 	}
 	return k, nil
+}
+
+// kerberosKey is the account in a keytab that signs updates (RFC 3645, [MS-GSSA]).
+type kerberosKey struct {
+	keys    *keytab.Keytab
+	account string // "CLUS1$@CORP.EXAMPLE"
+}
+
+// parseKerberosKey selects the cluster's account in a keytab, or else its only principal. Active
+// Directory lets only the creator of a record change it, so an account of one node would not do.
+func parseKerberosKey(data []byte, cluster, node string) (*kerberosKey, error) {
+	keys, err := kdc.ParseKeytab(data)
+	if err != nil {
+		return nil, err
+	}
+	var principals []string
+	for _, e := range keys.Entries {
+		if p := e.Principal.String(); !slices.Contains(principals, p) {
+			principals = append(principals, p)
+		}
+	}
+	accountOf := func(name string) int {
+		return slices.IndexFunc(principals, func(p string) bool { return strings.HasPrefix(strings.ToUpper(p), strings.ToUpper(name)+"$@") })
+	}
+	if i := accountOf(cluster); i >= 0 {
+		return &kerberosKey{keys, principals[i]}, nil
+	}
+	if len(principals) == 1 && accountOf(node) < 0 {
+		return &kerberosKey{keys, principals[0]}, nil
+	}
+	return nil, fmt.Errorf("the keytab has no key of the cluster's account %s$: add its keys, or use a keytab with a single principal that all nodes share", cluster)
+}
+
+func (k *kerberosKey) authorize(ctx context.Context, s *dnsupdate.Server, zone string) error {
+	return s.Negotiate(ctx, zone, k.account, func(host string) (*kdc.Session, error) {
+		return kdc.Login(ctx, k.keys, k.account, net.JoinHostPort(host, kdc.Port), true)
+	})
 }

@@ -280,18 +280,30 @@ func (i *instance) Control(ctx context.Context, code uint32, _ []byte) (out []by
 	case code != renewLease && code != releaseLease:
 		return nil, invalidFunction
 	case t == nil && code == releaseLease && byDHCP(i.resource.Properties):
-		return nil, win32(i.releaseLastLease(ctx))
+		return nil, leaseStatus(i.releaseLastLease(ctx))
 	case t == nil:
 		return nil, invalidState
 	case code == renewLease:
-		return nil, win32(t.renew(ctx))
+		return nil, leaseStatus(t.renew(ctx))
 	}
 	err := i.Terminate(ctx) // before the server can reassign the address
 	if err == nil {
 		err = t.client.tell(dhcpv4.MessageTypeRelease, t.lease)
 	}
 	i.env.Failed("its DHCP lease was released by a control code")
-	return nil, win32(err)
+	return nil, leaseStatus(err)
+}
+
+// leaseStatus returns the Win32 code for the outcome of an exchange with a DHCP server.
+func leaseStatus(err error) uint32 {
+	const errorInternal, errorTimeout = 1359, 1460
+	switch {
+	case err == nil:
+		return 0
+	case errors.As(err, new(net.Error)):
+		return errorTimeout
+	}
+	return errorInternal
 }
 
 // probes answers the health probes by which a load balancer finds the node that has the address

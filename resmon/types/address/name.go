@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"clusd/internal/api/domain"
+	"clusd/internal/host/dnsupdate"
 	"clusd/resmon/types"
 )
 
@@ -53,7 +54,7 @@ func (n *nameInstance) Online(ctx context.Context) error {
 		if r.Properties.Number("RequireDNS") == 1 {
 			return errors.New("property RequireDNS is 1, but DnsServer is not set")
 		}
-		n.env.Status("not registered in DNS: property DnsServer is not set", 0)
+		n.env.Status("property DnsServer is not set, so the name is registered in DNS only if the cluster has joined a domain", 0)
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.unlisted = true
@@ -156,7 +157,7 @@ func (n *nameInstance) Control(ctx context.Context, code uint32, _ []byte) (out 
 	case g == nil:
 		return nil, resourceNotOnline
 	}
-	return nil, win32(g.register(ctx))
+	return nil, dnsupdate.Status(g.register(ctx))
 }
 
 // hostName returns the DNS label: DnsName, or else Name.
@@ -171,26 +172,16 @@ func hostName(p types.Properties) string {
 // providers' addresses on this node, or all of them with RegisterAllProvidersIP. For a distributed
 // name they are the addresses of all nodes on client networks.
 func addressesOf(r types.Resource) ([]netip.Addr, error) {
-	var list []netip.Addr
-	add := func(text string) {
-		if a, err := netip.ParseAddr(text); err == nil && !slices.Contains(list, a) {
-			list = append(list, a)
-		}
-	}
 	if strings.EqualFold(r.Type, typeDistributed) {
-		for _, n := range clientNetworks(r) {
-			for _, a := range n.Nodes {
-				add(a)
-			}
-		}
-		return list, nil
+		return OfNodes(r), nil
 	}
+	var list []netip.Addr
 	for _, p := range r.Providers {
 		a, err := Of(p)
 		if err != nil {
 			return nil, err
 		}
-		if !a.IsValid() {
+		if !a.IsValid() || slices.Contains(list, a) {
 			continue
 		}
 		here, _, err := holders(a)
@@ -198,11 +189,35 @@ func addressesOf(r types.Resource) ([]netip.Addr, error) {
 			return nil, err
 		}
 		if len(here) > 0 || r.Properties.Number("RegisterAllProvidersIP") == 1 {
-			add(a.String())
+			list = append(list, a)
 		}
 	}
 	return list, nil
 }
+
+// OfNodes returns the addresses of a distributed name.
+func OfNodes(r types.Resource) (list []netip.Addr) {
+	for _, n := range clientNetworks(r) {
+		for _, text := range n.Nodes {
+			if a, err := netip.ParseAddr(text); err == nil && !slices.Contains(list, a) {
+				list = append(list, a)
+			}
+		}
+	}
+	return list
+}
+
+// Stored returns the address of an address resource as the database has it. It may be invalid.
+func Stored(p types.Properties) netip.Addr {
+	if byDHCP(p) {
+		return preferred(p)
+	}
+	a, _ := netip.ParseAddr(p.Text("Address")) // without one it cannot be online
+	return a
+}
+
+// Aliases returns the further names of a network name, without a zone.
+func Aliases(p types.Properties) []string { return words(p.Text("Aliases")) }
 
 // clientNetworks returns the client networks that are not excluded by name or ID.
 func clientNetworks(r types.Resource) []types.Network {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"clusd/internal/host/dnsupdate"
 	"clusd/resmon/types"
 )
 
@@ -141,7 +142,7 @@ func (g *registrar) register(ctx context.Context) error {
 	if err != nil && g.ctx.Err() != nil {
 		return err // stopped, which is not a server failure
 	}
-	shown := types.Properties{"StatusDNS": win32(err)}
+	shown := types.Properties{"StatusDNS": dnsupdate.Status(err)}
 	text := "registered in DNS as " + u.host
 	switch {
 	case err == nil:

@@ -1,4 +1,4 @@
-package address
+package dnsupdate
 
 import (
 	"context"
@@ -6,13 +6,11 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/miekg/dns"
-	"github.com/oiweiwei/gokrb5.fork/v9/keytab"
 
 	"clusd/internal/host/kdc"
 )
@@ -23,67 +21,33 @@ const (
 	gssLifetime  = 10 * time.Minute // asked for; the key serves one registration
 )
 
-// errKerberos is wrapped when no key could be negotiated for a reason that lies with Kerberos.
-var errKerberos = errors.New("failed to authenticate with Kerberos")
+// ErrKerberos is wrapped when no key could be negotiated for a reason that lies with Kerberos.
+var ErrKerberos = errors.New("failed to authenticate with Kerberos")
 
-// kerberosKey is the account in a keytab that signs updates (RFC 3645, [MS-GSSA]).
-type kerberosKey struct {
-	keys    *keytab.Keytab
-	account string // "CLUS1$@CORP.EXAMPLE"
-}
-
-// parseKerberosKey selects the cluster's account in a keytab, or else its only principal. Active
-// Directory lets only the creator of a record change it, so an account of one node would not do.
-func parseKerberosKey(data []byte, cluster, node string) (*kerberosKey, error) {
-	keys, err := kdc.ParseKeytab(data)
+// Negotiate gets a ticket for the server, and agrees on a key that signs all further updates. The
+// server's service name comes from the zone's SOA record, in which each domain controller names
+// itself. login logs on as account, and may ask the server's host, which is usually a KDC too.
+func (s *Server) Negotiate(ctx context.Context, zone, account string, login func(host string) (*kdc.Session, error)) error {
+	soa, err := s.SOA(ctx, zone)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var principals []string
-	for _, e := range keys.Entries {
-		if p := e.Principal.String(); !slices.Contains(principals, p) {
-			principals = append(principals, p)
-		}
-	}
-	accountOf := func(name string) int {
-		return slices.IndexFunc(principals, func(p string) bool { return strings.HasPrefix(strings.ToUpper(p), strings.ToUpper(name)+"$@") })
-	}
-	if i := accountOf(cluster); i >= 0 {
-		return &kerberosKey{keys, principals[i]}, nil
-	}
-	if len(principals) == 1 && accountOf(node) < 0 {
-		return &kerberosKey{keys, principals[0]}, nil
-	}
-	return nil, fmt.Errorf("the keytab has no key of the cluster's account %s$: add its keys, or use a keytab with a single principal that all nodes share", cluster)
-}
-
-// signerFor gets a ticket for the server and negotiates a key with it. The server's service name
-// comes from the zone's SOA record, in which each domain controller names itself. The server is
-// usually a KDC too, so it is asked first.
-func (k *kerberosKey) signerFor(ctx context.Context, s *dnsServer, zone string) (signer, error) {
-	soa, err := s.soa(ctx, zone)
+	session, err := login(s.Host())
 	if err != nil {
-		return nil, err
-	}
-	host, _, err := net.SplitHostPort(s.addr)
-	if err != nil {
-		return nil, err
-	}
-	session, err := kdc.Login(ctx, k.keys, k.account, net.JoinHostPort(host, kdc.Port), true)
-	if err != nil {
-		return nil, fmt.Errorf("%w as %s: %w", errKerberos, k.account, err)
+		return fmt.Errorf("%w as %s: %w", ErrKerberos, account, err)
 	}
 	defer session.Close()
 	service := "DNS/" + strings.ToLower(strings.TrimSuffix(soa.Ns, "."))
 	security, token, err := session.Initiate(service, false)
 	if err != nil {
-		return nil, fmt.Errorf("%w: get a ticket for %s: %w", errKerberos, service, err)
+		return fmt.Errorf("%w: get a ticket for %s: %w", ErrKerberos, service, err)
 	}
-	g := &gssContext{Context: security, account: k.account, name: strings.ToLower(rand.Text()) + ".clusd."}
+	g := &gssContext{Context: security, account: account, name: strings.ToLower(rand.Text()) + ".clusd."}
 	if err = g.negotiate(ctx, s, token); err != nil {
-		return nil, fmt.Errorf("negotiate a key with %s as %s: %w", service, k.account, err)
+		return fmt.Errorf("negotiate a key with %s as %s: %w", service, account, err)
 	}
-	return g, nil
+	s.signer = g
+	return nil
 }
 
 // gssContext is a Kerberos security context with one server. It implements dns.TsigProvider, and is
@@ -95,7 +59,7 @@ type gssContext struct {
 }
 
 // negotiate sends the first token in a TKEY query and accepts the server's reply (RFC 3645 3.1).
-func (g *gssContext) negotiate(ctx context.Context, s *dnsServer, token []byte) error {
+func (g *gssContext) negotiate(ctx context.Context, s *Server, token []byte) error {
 	now := time.Now()
 	m := new(dns.Msg).SetQuestion(g.name, dns.TypeTKEY)
 	m.RecursionDesired, m.Question[0].Qclass = false, dns.ClassANY
@@ -106,7 +70,7 @@ func (g *gssContext) negotiate(ctx context.Context, s *dnsServer, token []byte) 
 	}}
 	var signature deferredSignature
 	in, err := s.exchange(ctx, &dns.Client{TsigProvider: &signature}, m)
-	if errors.As(err, new(rcode)) {
+	if errors.As(err, new(Rcode)) {
 		return fmt.Errorf("%w: it does not offer GSS-TSIG, or does not accept the ticket", err)
 	}
 	if err != nil {
@@ -118,14 +82,14 @@ func (g *gssContext) negotiate(ctx context.Context, s *dnsServer, token []byte) 
 	}
 	tkey := in.Answer[i].(*dns.TKEY)
 	if tkey.Error != dns.RcodeSuccess {
-		return fmt.Errorf("%w: it does not accept the ticket; compare the clocks, and check that the zone's SOA record names this server", rcode(tkey.Error))
+		return fmt.Errorf("%w: it does not accept the ticket; compare the clocks, and check that the zone's SOA record names this server", Rcode(tkey.Error))
 	}
 	reply, err := hex.DecodeString(tkey.Key)
 	if err == nil {
 		err = g.Accept(reply)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %w", errKerberos, err)
+		return fmt.Errorf("%w: %w", ErrKerberos, err)
 	}
 	if signature.tsig == nil { // the AP-REP has authenticated the server
 		return nil
