@@ -41,7 +41,7 @@ func (r *ClusterRestore) rewriteHidden(tx *registry.Tx, members *registry.Member
 	err := tx.EachHidden("", func(name string, _ []byte) error {
 		switch {
 		case strings.HasPrefix(name, registry.HiddenToken), strings.HasPrefix(name, registry.HiddenAPITokens):
-		case r.o.NewIdentity && (name == registry.HiddenRotation || name == registry.HiddenProblems):
+		case r.o.NewIdentity && (name == registry.HiddenRotation || name == registry.HiddenProblems || name == schema.DomainLedger):
 		case r.o.NewIdentity && (strings.HasPrefix(name, registry.HiddenIncidents) || strings.HasPrefix(name, registry.HiddenDecisions)):
 		case strings.HasPrefix(name, registry.HiddenAlertDelay): // the event may have arrived since
 		case r.o.NewIdentity && !plain[name]:

@@ -14,6 +14,12 @@ const (
 	ValAccountStatus     = "StatusKerberos"
 )
 
+// The read-only private properties of a network name that show its last registration in DNS.
+const (
+	ValDNSStatus  = "StatusDNS"
+	ValDNSUpdated = "LastDNSUpdateTime"
+)
+
 // ForgetAccount removes the properties that show an account from a resource, if it has them.
 func ForgetAccount(tx *registry.Tx, resource string) error {
 	key, err := tx.OpenKey(registry.Root, KeyResources+`\`+resource+`\`+KeyParameters)

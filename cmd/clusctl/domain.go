@@ -35,7 +35,8 @@ func (a *app) joinDomainCommand() *cobra.Command {
 		Use: "join DOMAIN", Short: "Make the cluster a member of a domain, or repair its account", Args: takes("DOMAIN"),
 		Long: `Create the cluster's computer account in Active Directory or a Samba domain. Domain users can then
 log on at each node and at the cluster's name, and Domain Admins have full access. The account may
-create computers in its container, for the cluster's network names.
+create computers in its container, for the cluster's network names. The cluster registers its
+names and its nodes in the domain's DNS, and changes its passwords every 30 days.
 
 The password of --account is read from the terminal, or else from standard input. It is not kept.
 An account that another machine uses is never taken over.`,
@@ -139,7 +140,7 @@ func (a *app) leaveDomainCommand() *cobra.Command {
 			return a.wouldChangeDomain(cmd, forAccounts("leave the domain, and give up"))
 		}
 		if !*yes {
-			if err := confirm(cmd.Context(), "Leave the domain? Its users will be unable to log on."); err != nil {
+			if err := confirm(cmd.Context(), "Leave the domain? Its users will be unable to log on, and the cluster will delete its records in DNS."); err != nil {
 				return err
 			}
 		}

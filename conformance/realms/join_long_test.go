@@ -28,7 +28,7 @@ func newJoinedCluster(t *testing.T) *joinedCluster {
 	t.Helper()
 	need.Programs(t, "smbd", "winbindd", "nft")
 	addr := nodes.ClientAddress(0).String()
-	dc := sambadc.Provision(t, addr, "rpc", "s3fs", "winbindd")
+	dc := sambadc.Provision(t, addr, "rpc", "s3fs", "winbindd", "dns")
 	c := nodes.Start(t, nodes.Options{Interconnects: 1, Timing: "fast", Config: "auth: {domain_controllers: " + addr + "}\n"})
 	w := *newWorld(t, "joined")
 	etc := filepath.Join("/etc/netns", w.ns)
@@ -41,7 +41,7 @@ func newJoinedCluster(t *testing.T) *joinedCluster {
 	w.must("", "sed", "-i", "s/"+kdcAddr+"/"+addr+"/", etc+"/krb5.conf")
 	w.ns = c.Network.Clients
 	dc.AddShare("quorum")
-	dc.Start(w.ns, "135", "445")
+	dc.Start(w.ns, "53", "135", "445")
 	return &joinedCluster{&w, c, dc}
 }
 

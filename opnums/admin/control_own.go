@@ -106,7 +106,7 @@ func resourceControls(name func(*controlOp) ([]byte, error)) []controlRow {
 		handledByType(foreignType).at(0x01600004, "RESOURCE_VM_START_MIGRATION"),
 		handledByType(foreignType).at(0x01600008, "RESOURCE_VM_CANCEL_MIGRATION"),
 
-		handledByType(netNameType).at(0x01000172, "RESOURCE_NETNAME_REGISTER_DNS_RECORDS"),
+		registerName().at(0x01000172, "RESOURCE_NETNAME_REGISTER_DNS_RECORDS"),
 		handledByType(networkType).at(0x014001be, "RESOURCE_IPADDRESS_RENEW_LEASE"),
 		releaseLease().at(0x014001c2, "RESOURCE_IPADDRESS_RELEASE_LEASE"),
 		describedDisk().at(getDiskInfo, "RESOURCE_STORAGE_GET_DISK_INFO"),

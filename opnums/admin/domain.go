@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
@@ -160,9 +161,10 @@ func checkShareAccount(tx *registry.Tx, l location.Location) error {
 	return err
 }
 
-// KeepDomain keeps the cluster's accounts in its domain until ctx ends. It needs Config.Domain.
+// KeepDomain keeps the cluster's accounts and names in its domain until ctx ends. It needs
+// Config.Domain.
 func (c *Cluster) KeepDomain(ctx context.Context) {
-	c.domain.Run(ctx, c.Session(ctx, Caller{}).wantedInDomain)
+	c.domain.Run(ctx, c.log, c.Session(ctx, Caller{}).wantedInDomain)
 }
 
 // wantedInDomain lists the names under which clients reach the cluster.
@@ -176,8 +178,14 @@ func (s *Session) wantedInDomain(tx *registry.Tx) (*domainjoin.Wanted, error) {
 	if err != nil {
 		return nil, err
 	}
+	interfaces, err := schema.NetworkInterfaces(tx)
+	if err != nil {
+		return nil, err
+	}
 	for _, n := range nodes {
-		w.Hosts = append(w.Hosts, n.Name)
+		label, _, _ := strings.Cut(n.Name, ".")
+		w.Nodes = append(w.Nodes, n.Name)
+		w.Records = append(w.Records, domainjoin.Host{Label: label, Addresses: clientAddresses(interfaces, n.ID), TTL: defaultRecordTTL, Node: true})
 	}
 	resources, err := s.catalog(tx, schema.ClassResource)
 	if err != nil {
@@ -186,6 +194,9 @@ func (s *Session) wantedInDomain(tx *registry.Tx) (*domainjoin.Wanted, error) {
 	for r := range resources.entries() {
 		if !netNameType(s.types.of(r.kind)) {
 			continue
+		}
+		if err = s.addHost(tx, r, w); err != nil {
+			return nil, err
 		}
 		n, against, failed := s.nameInDomain(tx, r)
 		switch {
@@ -244,18 +255,25 @@ func (s *Session) againstAccount(tx *registry.Tx, r *entry) (string, error) {
 			return "its property ADAware is 0", failed
 		}
 	}
+	served, err := s.hasFileServer(tx, r)
+	if served {
+		return "its group has a file server, which joins the domain by itself", nil
+	}
+	return "", err
+}
+
+// hasFileServer reports whether the group of a resource has a file server.
+func (s *Session) hasFileServer(tx *registry.Tx, r *entry) (bool, error) {
 	group, err := s.groupOf(tx, r)
 	if err != nil {
-		return "", err
+		return false, err
 	}
 	resources, err := s.catalog(tx, schema.ClassResource)
 	if err != nil {
-		return "", err
+		return false, err
 	}
-	for _, id := range group.members {
-		if other, ok := resources.id(id); ok && registry.SameName(other.kind, fileserver.Type) {
-			return "its group has a file server, which joins the domain by itself", nil
-		}
-	}
-	return "", nil
+	return slices.ContainsFunc(group.members, func(id string) bool {
+		other, ok := resources.id(id)
+		return ok && registry.SameName(other.kind, fileserver.Type)
+	}), nil
 }

@@ -21,6 +21,7 @@ type fakeDirectory struct {
 	found   *directory.Computer
 	owners  map[string]string // the distinguished names of other accounts, by service
 	changes []string
+	refusal error // of a new password
 }
 
 func (d *fakeDirectory) note(change string) error {
@@ -44,13 +45,15 @@ func (d *fakeDirectory) ServiceOwner(service string) (string, error) {
 
 func (d *fakeDirectory) Delete(*directory.Computer) error { return d.note("delete") }
 
-func (d *fakeDirectory) Vacate(*directory.Computer) error { return d.note("vacate") }
+func (d *fakeDirectory) Vacate(*directory.Computer, []string, string) error { return d.note("vacate") }
 
 func (d *fakeDirectory) GrantControl(_, _ *directory.Computer) error { return d.note("grant") }
 
 func (d *fakeDirectory) Reset(*directory.Computer, directory.Settings) error { return d.note("reset") }
 
-func (d *fakeDirectory) SetPassword(*directory.Computer, string) error { return d.note("password") }
+func (d *fakeDirectory) SetPassword(*directory.Computer, string) error {
+	return cmp.Or(d.refusal, d.note("password"))
+}
 
 func (d *fakeDirectory) AddService(_ *directory.Computer, service string) error {
 	return d.note("add " + service)
@@ -145,7 +148,7 @@ func TestOnlyOwnAccountIsChanged(t *testing.T) {
 func TestKeeperSparesReplacedClusterAccount(t *testing.T) {
 	op, d := connected(t)
 	op.loaded.Cluster.GUID, d.found = "01", &directory.Computer{GUID: "02"}
-	if got := d.took(op.updateCluster(op.loaded, []string{"node1"})); got != "refused" {
+	if got := d.took(op.updateCluster(op.loaded, &Wanted{Nodes: []string{"node1"}})); got != "refused" {
 		t.Error(got)
 	}
 }
@@ -157,9 +160,9 @@ func TestOnlyOwnServicesAreChanged(t *testing.T) {
 	r.Cluster.Services = []string{"host/old.example", "host/kept.example"}
 	found := &directory.Computer{Services: append(slices.Clone(r.Cluster.Services), "host/by-hand.example")}
 	services := r.servicesOf([]string{"taken.example", "kept.example"})
-	d.owners = map[string]string{services[0]: "CN=OTHER", services[1]: "CN=OTHER"}
-	want := "remove host/old.example, add " + services[2] + ", " + services[0] + " belongs to CN=OTHER: remove it there"
-	if got := d.took(op.setServices(r, r.Cluster, found, []string{"taken.example", "kept.example"})); got != want {
+	d.owners = map[string]string{services[0]: "CN=OTHER", services[1]: "CN=OTHER", services[2]: "CN=OTHER"}
+	want := "remove host/old.example, add " + services[3] + ", add " + services[5] + ", " + services[0] + " belongs to CN=OTHER: remove it there"
+	if got := d.took(op.setServices(r, r.Cluster, found, services)); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -177,7 +180,7 @@ func TestSlowNodeKeepsNewerRecord(t *testing.T) {
 	if stored, err := op.load(t.Context()); err != nil || stored.account("SHOP") == nil {
 		t.Fatalf("the record is %+v, %v", stored, err)
 	}
-	if _, err := op.announce(r.Realm, former, false); !errors.Is(err, errChanged) {
+	if _, err := op.announce(r.Realm, former, &password{Text: randomText()}, false); !errors.Is(err, errChanged) {
 		t.Errorf("a password for the former name: %v", err)
 	}
 	if _, err := r.accountOf(&Name{Name: "SHOP", Resource: "r1"}); !errors.Is(err, win32.ErrBusy) {

@@ -61,7 +61,10 @@ func (s *Service) Join(ctx context.Context, who registry.Who, req *domain.JoinRe
 	note("the cluster cannot add nodes to its account or change its password", op.conn.GrantControl(found, found))
 	note("the cluster cannot create the accounts of network names", op.conn.GrantCreation(r.Container, found))
 	refused := op.grantNames(r, found)
-	note("Kerberos does not work for all names", op.finishJoin(wanted.Hosts))
+	note("Kerberos does not work for all names", op.finishJoin(wanted))
+	if op.conn != nil {
+		note("the domain's DNS does not have all names yet", op.registerHosts(wanted.Records, map[string]string{}, false))
+	}
 	note("the cluster cannot manage the accounts of all network names, so give "+r.Cluster.Name+"$ full control of them", op.unmanaged(refused))
 	return result, nil
 }
@@ -108,13 +111,13 @@ func (op *operation) withdraw() error {
 
 // finishJoin adds the services as the cluster's account. An administrator with delegated rights may
 // add only those that match the name of the account.
-func (op *operation) finishJoin(hosts []string) error {
+func (op *operation) finishJoin(wanted *Wanted) error {
 	defer op.conn.Close()
 	op.conn = nil
 	if err := op.connectAsCluster(); err != nil {
 		return err
 	}
-	return op.updateCluster(op.loaded, hosts)
+	return op.updateCluster(op.loaded, wanted)
 }
 
 func oneLine(err error) string { return printable.OneLine(err.Error()) }
@@ -185,9 +188,9 @@ func (op *operation) prepareJoin(r *record, ou string) (*record, error) {
 	return r, err
 }
 
-// Leave ends the membership, and deletes the accounts that the cluster has created. check runs
-// before anything else and in the update, and may refuse. With force, it leaves even without a
-// controller. It also ends a join that has not finished, which needs no force.
+// Leave ends the membership, and deletes the accounts and DNS records that the cluster has created.
+// check runs before anything else and in the update, and may refuse. With force, it leaves even
+// without a controller. It also ends a join that has not finished, which needs no force.
 func (s *Service) Leave(ctx context.Context, who registry.Who, force bool, check func(*registry.Tx) error) (result domain.Result, _ error) {
 	op, end, err := s.begin(ctx, who, &s.changes)
 	if err != nil {
@@ -210,31 +213,46 @@ func (s *Service) Leave(ctx context.Context, who registry.Who, force bool, check
 		return result, fmt.Errorf("%w; to leave and keep the accounts in the domain, use force", unconnected)
 	}
 	var accounts []*account
+	var left *ledger
 	if err = s.cfg.DB.Update(op.ctx, who, func(tx *registry.Tx) (failed error) {
-		if failed = check(tx); failed == nil {
+		if failed = check(tx); failed != nil {
+			return failed
+		}
+		if left, failed = readLedger(tx); failed == nil {
 			accounts, failed = forget(tx)
 		}
 		return failed
 	}); err != nil {
 		return result, err
 	}
-	for _, a := range slices.Backward(accounts) { // the cluster's account deletes itself last
-		failed := unconnected
-		if failed == nil {
-			failed = op.discard(a)
-		}
-		switch {
-		case failed == nil:
-		case op.loaded.joined():
-			result.Notes = append(result.Notes, fmt.Sprintf("delete the account %s$ in the domain: %s", a.Name, oneLine(failed)))
-		case a.Next != nil && !errors.Is(failed, kdc.ErrUnknownAccount):
-			result.Notes = append(result.Notes, fmt.Sprintf("delete the account %s$ if the unfinished join has created it: %s", a.Name, oneLine(failed)))
-		}
+	if err = op.unregister(left, unconnected); err != nil {
+		result.Notes = append(result.Notes, "delete the cluster's records in DNS: "+oneLine(err))
 	}
+	result.Notes = append(result.Notes, op.discardAll(accounts, unconnected)...)
 	return result, nil
 }
 
-// forget deletes the record, and returns its accounts.
+// discardAll removes the accounts of a cluster that has left, and returns a note for each that stays.
+func (op *operation) discardAll(accounts []*account, unconnected error) (notes []string) {
+	for _, a := range slices.Backward(accounts) { // the cluster's account deletes itself last
+		var undeleted error
+		failed := unconnected
+		if failed == nil {
+			undeleted, failed = op.discard(a)
+		}
+		switch {
+		case undeleted != nil:
+			notes = append(notes, fmt.Sprintf("delete the account %s$ in the domain, which is now disabled: %s", a.Name, oneLine(undeleted)))
+		case failed != nil && op.loaded.joined():
+			notes = append(notes, fmt.Sprintf("delete the account %s$ in the domain: %s", a.Name, oneLine(failed)))
+		case failed != nil && a.Next != nil && !errors.Is(failed, kdc.ErrUnknownAccount):
+			notes = append(notes, fmt.Sprintf("delete the account %s$ if the unfinished join has created it: %s", a.Name, oneLine(failed)))
+		}
+	}
+	return notes
+}
+
+// forget deletes the record and the ledger's DNS records, and returns its accounts.
 func forget(tx *registry.Tx) ([]*account, error) {
 	r, err := read(tx)
 	if err != nil {
@@ -246,6 +264,7 @@ func forget(tx *registry.Tx) ([]*account, error) {
 	for _, a := range r.accounts() {
 		err = errors.Join(err, a.hide(tx))
 	}
+	err = errors.Join(err, hideRegistrations(tx), changeLedger(tx, func(l *ledger) { clear(l.Records) }))
 	return r.accounts(), errors.Join(err, tx.SetSealed(schema.DomainRecord, nil), tx.Asked(registry.Root))
 }
 
@@ -254,17 +273,29 @@ func forget(tx *registry.Tx) ([]*account, error) {
 func (s *Service) ChangePasswords(ctx context.Context, who registry.Who) (result domain.Result, err error) {
 	err = s.asCluster(ctx, who, func(op *operation) error {
 		r := op.loaded
-		if _, failed := op.renew(r, r.Cluster, false); failed != nil {
+		if failed := op.randomize(r, r.Cluster); failed != nil {
 			return failed
 		}
 		for _, a := range r.Names {
-			if _, failed := op.renew(r, a, a.Blocked == domain.StatusDeleted); failed != nil {
+			if failed := op.randomize(r, a); failed != nil {
 				result.Notes = append(result.Notes, fmt.Sprintf("%s$ has no new password: %s", a.Name, oneLine(failed)))
 			}
 		}
 		return nil
 	})
 	return result, err
+}
+
+// randomize gives an account a password that follows from no earlier one. An unfinished change may
+// have one that does, so that change is finished first.
+func (op *operation) randomize(r *record, a *account) error {
+	_, err := op.renew(r, a, a.Blocked == domain.StatusDeleted)
+	if err == nil && a.Next != nil && a.Current != nil {
+		finished := *a
+		finished.Blocked = 0
+		_, err = op.renew(r, &finished, false)
+	}
+	return err
 }
 
 // Membership describes the membership, and asks a controller whether it accepts the cluster's

@@ -132,7 +132,7 @@ func (op *operation) equip(r *record, a *account, found *directory.Computer, n *
 			return directoryError(failed)
 		}
 	}
-	return op.setServices(r, a, found, n.Hosts)
+	return op.setServices(r, a, found, r.servicesOfName(n))
 }
 
 // Delete deletes the account of a name, which then cannot come online. guid must be that of the
@@ -150,17 +150,20 @@ func (s *Service) Delete(ctx context.Context, who registry.Who, n *Name, guid st
 		return s.deleteCluster(ctx, who, identify, check)
 	}
 	return s.asCluster(ctx, who, func(op *operation) error {
-		var a *account
-		if err := s.update(op.ctx, who, op.loaded.Realm, func(tx *registry.Tx, r *record) (failed error) {
-			if a, failed = identify(r); failed != nil {
+		var former account
+		if err := s.update(op.ctx, who, op.loaded.Realm, func(tx *registry.Tx, r *record) error {
+			a, failed := identify(r)
+			if failed != nil {
 				return failed
 			}
+			former = *a
 			*a = account{Name: a.Name, Resource: a.Resource, Host: a.Host, GUID: a.GUID, Prepared: a.Prepared, Blocked: domain.StatusDeleted}
 			return errors.Join(check(tx), a.show(tx, "", ""), tx.Asked(registry.Root))
 		}); err != nil {
 			return err
 		}
-		return op.discard(a)
+		_, err := op.discard(&former) // to disable a protected account is enough
+		return err
 	})
 }
 

@@ -70,6 +70,14 @@ func newPassword(name, realm, text string) (*password, error) {
 	return &password{Text: text, Keys: keys}, err
 }
 
+// withKeys returns p, or a copy with the keys that it lacks.
+func (p *password) withKeys(name, realm string) (*password, error) {
+	if p.Keys != nil {
+		return p, nil
+	}
+	return newPassword(name, realm, p.Text)
+}
+
 // randomText returns 260 random bits, in all four classes of characters that a policy may demand.
 func randomText() string { return rand.Text() + "-a1-" + strings.ToLower(rand.Text()) }
 
@@ -96,7 +104,7 @@ func (a *account) candidates(now time.Time) []*password {
 	if a.Given != nil && a.Resource != "" { // the cluster's own account must survive a wrong one
 		return present(a.Given)
 	}
-	return append(present(a.Given), a.own(now)...)
+	return slices.Concat(present(a.Given), a.own(now), a.successors(now))
 }
 
 // promote makes Next the current password.
@@ -185,16 +193,23 @@ func (a *account) resourceID(tx *registry.Tx) (string, error) {
 	return tx.String(registry.Root, schema.ValNameResource)
 }
 
+// parametersOf returns the key with the private properties of a resource, or 0 if that is gone.
+func parametersOf(tx *registry.Tx, id string) (registry.KeyID, error) {
+	key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id+`\`+schema.KeyParameters)
+	if errors.Is(err, registry.ErrNotFound) {
+		return 0, nil
+	}
+	return key, err
+}
+
 // show stores the state of an account in its network name, and the texts that are not empty.
 func (a *account) show(tx *registry.Tx, guid, controller string) error {
 	id, err := a.resourceID(tx)
 	if err != nil || id == "" {
 		return err
 	}
-	key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id+`\`+schema.KeyParameters)
-	if errors.Is(err, registry.ErrNotFound) { // the name has been deleted
-		return nil
-	} else if err != nil {
+	key, err := parametersOf(tx, id)
+	if err != nil || key == 0 {
 		return err
 	}
 	if guid != "" {

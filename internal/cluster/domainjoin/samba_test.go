@@ -37,15 +37,15 @@ type lab struct {
 
 func newLab(t *testing.T) *lab {
 	t.Helper()
-	l := &lab{T: t, addr: testnode.Address(53), wanted: Wanted{Cluster: "CLUS1", Hosts: []string{"CLUS1", "NODE1"}}}
-	l.dc = sambadc.Provision(t, l.addr)
+	l := &lab{T: t, addr: testnode.Address(53), wanted: Wanted{Cluster: "CLUS1", Hosts: []string{"CLUS1"}, Nodes: []string{"NODE1"}}}
+	l.dc = sambadc.Provision(t, l.addr, "dns")
 	db, member := testnode.OpenDB(t), new(Member)
 	t.Cleanup(member.Attach(db))
 	l.Service = New(Config{DB: db, Member: member, Controllers: func(context.Context, string) ([]string, error) {
 		return []string{testnode.Address(54), l.addr}, nil // the first is dead
 	}})
 	l.keeper = keeper{Service: l.Service, readWanted: func(*registry.Tx) (*Wanted, error) { return &l.wanted, nil }}
-	l.dc.Start("")
+	l.dc.Start("", "53")
 	return l
 }
 
@@ -85,6 +85,9 @@ func (l *lab) pass() (causes string) {
 	}
 	if err := summary(l.keeper.failing); err != nil {
 		causes += err.Error()
+	}
+	if l.keeper.dnsFailures > 0 {
+		causes += "DNS fails"
 	}
 	return causes
 }
@@ -154,12 +157,20 @@ func TestSamba(t *testing.T) {
 		{"passwords", (*lab).passwords},
 		{"crash", (*lab).crash},
 		{"names", (*lab).names},
+		{"services of Windows", (*lab).windowsServices},
+		{"passwords that change by themselves", (*lab).rotation},
+		{"attributes of others", (*lab).keepsAttributes},
+		{"protected account", (*lab).protectedAccount},
+		{"own records", (*lab).ownRecords},
+		{"foreign records", (*lab).foreignRecords},
 		{"control codes", (*lab).controlCodes},
 		{"repair", (*lab).repair},
 		{"deleted account", (*lab).recreate},
+		{"records after a leave", (*lab).recordsAfterLeave},
 		{"leave", (*lab).leaves},
 		{"unfinished join", (*lab).unfinished},
 		{"delegated rights", (*lab).delegated},
+		{"prepared and protected cluster", (*lab).preparedCluster},
 	} {
 		t.Log(step.name)
 		step.run(l)
@@ -192,7 +203,7 @@ func (l *lab) joins() {
 func (l *lab) services() {
 	l.ok(l.admin().AddService(l.computer("OTHER"), "host/NODE2"))
 	l.ok(l.admin().AddService(l.computer("CLUS1"), "MSServerClusterMgmtAPI/alias"))
-	l.wanted.Hosts = []string{"RENAMED", "NODE1", "NODE2"}
+	l.wanted.Hosts, l.wanted.Nodes = []string{"RENAMED"}, []string{"NODE1", "NODE2"}
 	l.settle()
 	l.serves("renamed.corp.example", "NODE2", "alias")
 	if have := l.computer("CLUS1").Services; directory.Contains(have, "host/CLUS1") || directory.Contains(have, "host/NODE2") {
@@ -236,7 +247,7 @@ func (l *lab) passwords() {
 func (l *lab) crash() {
 	for _, reached := range []bool{false, true} {
 		l.ok(l.asCluster(l.Context(), registry.Who{}, func(op *operation) error {
-			next, err := op.announce(realm, op.loaded.Cluster, false)
+			next, err := op.announce(realm, op.loaded.Cluster, &password{Text: randomText()}, false)
 			if err != nil || !reached {
 				return err
 			}
@@ -343,7 +354,7 @@ func (l *lab) leaves() {
 	}
 	_, err := l.Leave(l.Context(), registry.Who{}, false, allow)
 	l.fails(err, ErrNoController)
-	l.dc.Start("")
+	l.dc.Start("", "53")
 	l.done(l.Leave(l.Context(), registry.Who{}, false, allow))
 	for _, name := range []string{"CLUS1", "SHOP"} {
 		_, err = l.admin().Computer(name)

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/internal/api/reason"
@@ -45,6 +47,9 @@ type Config struct {
 
 	// Controllers returns the names or addresses of a domain's controllers, in order of preference.
 	Controllers func(ctx context.Context, realm string) ([]string, error)
+	// NameServers returns the servers of a domain's zone, for the case that a controller is none. It
+	// may be nil.
+	NameServers func(ctx context.Context, realm string) ([]string, error)
 }
 
 // Service changes the membership through one node. It is safe for concurrent use, also with the
@@ -105,9 +110,13 @@ func (s *Service) load(ctx context.Context) (r *record, err error) {
 func loginWith(realm, name string, passwords []*password, used **password) loginFunc {
 	return func(ctx context.Context, addr string) (*kdc.Session, error) {
 		for _, p := range passwords {
-			session, err := kdc.LoginWithKeys(ctx, name+"$", realm, p.Keys, addr)
+			keyed, err := p.withKeys(name, realm)
+			if err != nil {
+				return nil, err
+			}
+			session, err := kdc.LoginWithKeys(ctx, name+"$", realm, keyed.Keys, addr)
 			if !errors.Is(err, kdc.ErrWrongKey) {
-				*used = p
+				*used = keyed
 				return session, err
 			}
 		}
@@ -122,9 +131,14 @@ func loginWith(realm, name string, passwords []*password, used **password) login
 
 // verify logs on as a computer, and returns the controller that has accepted it.
 func (s *Service) verify(ctx context.Context, realm, name string, passwords []*password) (controller string, err error) {
+	return s.logOn(ctx, realm, name, passwords, new(*password))
+}
+
+// logOn is like verify, and stores the password that works in used.
+func (s *Service) logOn(ctx context.Context, realm, name string, passwords []*password, used **password) (controller string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	err = s.eachController(ctx, realm, name+"$", loginWith(realm, name, passwords, new(*password)), func(host string, _ *kdc.Session) error {
+	err = s.eachController(ctx, realm, name+"$", loginWith(realm, name, passwords, used), func(host string, _ *kdc.Session) error {
 		controller = host
 		return nil
 	})
@@ -156,11 +170,12 @@ type directoryConn interface {
 	Reset(a *directory.Computer, s directory.Settings) error
 	SetPassword(a *directory.Computer, password string) error
 	Delete(a *directory.Computer) error
-	Vacate(a *directory.Computer) error
+	Vacate(a *directory.Computer, services []string, description string) error
 	AddService(a *directory.Computer, service string) error
 	RemoveService(a *directory.Computer, service string) error
 	GrantControl(a, to *directory.Computer) error
 	GrantCreation(container string, to *directory.Computer) error
+	DeleteTombstone(name, zone string) error
 	Close()
 }
 
@@ -171,9 +186,13 @@ type operation struct {
 	who        registry.Who
 	conn       directoryConn
 	controller string // the name in DNS of the controller behind conn
+	host       string // the name or address at which this node reaches it
 
 	loaded *record   // the record at the beginning
-	used   *password // with which the cluster's account has logged on
+	used   *password // with which the cluster's account can log on
+
+	keyFiles []string       // Wanted.KeyFiles
+	log      zerolog.Logger // discards, except in the keeper
 }
 
 // begin waits for one of the turns. The caller must call end.
@@ -183,7 +202,7 @@ func (s *Service) begin(ctx context.Context, who registry.Who, t *turns) (op *op
 		cancel()
 		return nil, nil, err
 	}
-	op = &operation{Service: s, ctx: ctx, who: who}
+	op = &operation{Service: s, ctx: ctx, who: who, log: zerolog.Nop()}
 	return op, func() {
 		if op.conn != nil {
 			op.conn.Close()
@@ -201,7 +220,7 @@ func (op *operation) connect(realm, user string, login loginFunc) error {
 	return logonError(user, op.eachController(ctx, realm, user, login, func(host string, as *kdc.Session) error {
 		conn, err := directory.Dial(op.ctx, host, as)
 		if err == nil {
-			op.conn, op.controller = conn, conn.Controller
+			op.conn, op.controller, op.host = conn, conn.Controller, host
 		}
 		return err
 	}))

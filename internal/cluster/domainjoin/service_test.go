@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -33,7 +35,7 @@ func TestRepeatedAnnouncementWritesNothing(t *testing.T) {
 	db, r := joinedDB(t)
 	op := &operation{Service: New(Config{DB: db}), ctx: t.Context()}
 	announce := func() (sealed []byte) {
-		if _, err := op.announce(r.Realm, &account{Name: "SHOP", Resource: "r1"}, false); err != nil {
+		if _, err := op.announce(r.Realm, &account{Name: "SHOP", Resource: "r1"}, &password{Text: randomText()}, false); err != nil {
 			t.Fatal(err)
 		}
 		if err := db.View(t.Context(), func(tx *registry.Tx) error {
@@ -158,7 +160,9 @@ func TestWitnessGetsPasswordDuringPass(t *testing.T) {
 	}})
 	var wg sync.WaitGroup
 	t.Cleanup(wg.Wait)
-	wg.Go(func() { s.Run(t.Context(), func(*registry.Tx) (*Wanted, error) { return new(Wanted), nil }) })
+	wg.Go(func() {
+		s.Run(t.Context(), zerolog.Nop(), func(*registry.Tx) (*Wanted, error) { return new(Wanted), nil })
+	})
 	<-passing
 	for _, text := range []string{"second", "third"} {
 		r.Cluster.Current.Text = text
@@ -179,10 +183,10 @@ func TestLimitOfNames(t *testing.T) {
 	}
 	testnode.Update(t, db, r.write)
 	op := &operation{Service: New(Config{DB: db}), ctx: t.Context()}
-	if _, err := op.announce(r.Realm, &account{Name: "LAST", Resource: "r1"}, false); err != nil {
+	if _, err := op.announce(r.Realm, &account{Name: "LAST", Resource: "r1"}, &password{Text: randomText()}, false); err != nil {
 		t.Fatal(err)
 	}
-	_, err := op.announce(r.Realm, &account{Name: "BEYOND", Resource: "r2"}, false)
+	_, err := op.announce(r.Realm, &account{Name: "BEYOND", Resource: "r2"}, &password{Text: randomText()}, false)
 	if err == nil || !strings.Contains(err.Error(), "at most 250") {
 		t.Errorf("got %v, want the documented limit", err)
 	}

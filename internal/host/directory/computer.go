@@ -17,18 +17,22 @@ import (
 
 // Attributes of an account.
 const (
-	attrServices = "servicePrincipalName"
-	attrControl  = "userAccountControl"
+	attrServices    = "servicePrincipalName"
+	attrControl     = "userAccountControl"
+	attrDescription = "description"
+	attrEncryption  = "msDS-SupportedEncryptionTypes"
 )
 
 // Bits of userAccountControl ([MS-ADTS] 2.2.16).
 const (
 	accountDisabled    = 0x2
+	passwordOptional   = 0x20
 	workstationAccount = 0x1000
+	passwordLasts      = 0x10000
 )
 
-// aesOnly is the value of msDS-SupportedEncryptionTypes for AES128 and AES256 ([MS-KILE] 2.2.7).
-const aesOnly = "24"
+// aesTypes are the bits of msDS-SupportedEncryptionTypes for AES128 and AES256 ([MS-KILE] 2.2.7).
+const aesTypes = 0x18
 
 // Computer is the account of a computer.
 type Computer struct {
@@ -40,13 +44,17 @@ type Computer struct {
 	Prepared    bool // no machine has joined as it
 	Writable    bool // the account of the connection may change its services
 
-	sid []byte
+	PasswordSet   string // its pwdLastSet
+	KeepsPassword bool   // an administrator has set "password never expires"
+
+	sid                 []byte
+	control, encryption int // the bits of attrControl and attrEncryption
 }
 
 // Computer returns the account name$, or ErrNotFound.
 func (c *Conn) Computer(name string) (*Computer, error) {
 	e, err := c.find(c.base, ldap.ScopeWholeSubtree, "(sAMAccountName="+ldap.EscapeFilter(name)+"$)",
-		"objectGUID", "objectSid", "description", "allowedAttributesEffective", attrServices, attrControl)
+		"objectGUID", "objectSid", "pwdLastSet", "allowedAttributesEffective", attrDescription, attrServices, attrControl, attrEncryption)
 	if err != nil {
 		return nil, fmt.Errorf("find the account %s$: %w", name, err)
 	}
@@ -55,12 +63,14 @@ func (c *Conn) Computer(name string) (*Computer, error) {
 	if err != nil && !unused {
 		return nil, fmt.Errorf("read the account %s$: %w", name, err)
 	}
-	control, _ := strconv.Atoi(e.GetEqualFoldAttributeValue(attrControl)) // without it, the account is not prepared
+	control, _ := strconv.Atoi(e.GetEqualFoldAttributeValue(attrControl))       // without it, the account is not prepared
+	encryption, _ := strconv.Atoi(e.GetEqualFoldAttributeValue(attrEncryption)) // it need not be set
 	return &Computer{
 		DN: e.DN, GUID: hex.EncodeToString(e.GetEqualFoldRawAttributeValue("objectGUID")), sid: e.GetEqualFoldRawAttributeValue("objectSid"),
-		Description: e.GetEqualFoldAttributeValue("description"), Services: e.GetEqualFoldAttributeValues(attrServices),
+		Description: e.GetEqualFoldAttributeValue(attrDescription), Services: e.GetEqualFoldAttributeValues(attrServices),
 		Disabled: control&accountDisabled != 0, Prepared: unused && control&workstationAccount != 0,
-		Writable: Contains(e.GetEqualFoldAttributeValues("allowedAttributesEffective"), attrServices),
+		Writable:    Contains(e.GetEqualFoldAttributeValues("allowedAttributesEffective"), attrServices),
+		PasswordSet: e.GetEqualFoldAttributeValue("pwdLastSet"), KeepsPassword: control&passwordLasts != 0, control: control, encryption: encryption,
 	}, nil
 }
 
@@ -77,13 +87,18 @@ type Settings struct {
 	Password    string
 }
 
-func (s Settings) attributes() []ldap.Attribute {
-	return []ldap.Attribute{
-		{Type: attrControl, Vals: []string{strconv.Itoa(workstationAccount)}},
-		{Type: "description", Vals: []string{s.Description}},
-		{Type: "msDS-SupportedEncryptionTypes", Vals: []string{aesOnly}},
+// attributes returns the attributes that make the account a usable. They keep its description and
+// its other flags.
+func (s Settings) attributes(a *Computer) []ldap.Attribute {
+	list := []ldap.Attribute{
+		{Type: attrControl, Vals: []string{strconv.Itoa(a.control&^(accountDisabled|passwordOptional) | workstationAccount)}},
+		{Type: attrEncryption, Vals: []string{strconv.Itoa(a.encryption | aesTypes)}},
 		{Type: "unicodePwd", Vals: quotedPassword(s.Password)},
 	}
+	if a.Description == "" {
+		list = append(list, ldap.Attribute{Type: attrDescription, Vals: []string{s.Description}})
+	}
+	return list
 }
 
 // quotedPassword returns the value of unicodePwd ([MS-ADTS] 3.1.1.3.1.5.1).
@@ -101,18 +116,18 @@ func (c *Conn) Create(container string, s Settings) error {
 	r.Attribute("objectClass", []string{"computer"})
 	r.Attribute("sAMAccountName", []string{s.Name + "$"})
 	r.Attribute("dNSHostName", []string{s.Host})
-	r.Attributes = append(r.Attributes, s.attributes()...)
+	r.Attributes = append(r.Attributes, s.attributes(new(Computer))...)
 	if err := c.ldap.Add(r); err != nil {
 		return fmt.Errorf("create %s: %w", r.DN, explain(err))
 	}
 	return nil
 }
 
-// Reset gives an existing account the settings of a new one, in one step. It sets no host name,
+// Reset enables an existing account and gives it a password, in one step. It sets no host name,
 // because Samba cannot remove that again.
 func (c *Conn) Reset(a *Computer, s Settings) error {
 	r := &ldap.ModifyRequest{DN: a.DN}
-	for _, attribute := range s.attributes() {
+	for _, attribute := range s.attributes(a) {
 		r.Replace(attribute.Type, attribute.Vals)
 	}
 	return c.modify("reset", r)
@@ -133,12 +148,16 @@ func (c *Conn) Delete(a *Computer) error {
 	return nil
 }
 
-// Vacate disables an account that was prepared, and removes its services and its description.
-func (c *Conn) Vacate(a *Computer) error {
+// Vacate disables an account, and removes the given services and description if it has them.
+func (c *Conn) Vacate(a *Computer, services []string, description string) error {
 	r := &ldap.ModifyRequest{DN: a.DN}
-	r.Replace(attrControl, []string{strconv.Itoa(workstationAccount | accountDisabled)})
-	r.Replace(attrServices, nil)
-	r.Replace("description", nil)
+	r.Replace(attrControl, []string{strconv.Itoa(a.control | accountDisabled)})
+	if own := slices.DeleteFunc(slices.Clone(a.Services), func(s string) bool { return !Contains(services, s) }); len(own) > 0 {
+		r.Delete(attrServices, own)
+	}
+	if description != "" && a.Description == description {
+		r.Delete(attrDescription, []string{description})
+	}
 	return c.modify("disable", r)
 }
 

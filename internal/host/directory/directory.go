@@ -43,6 +43,16 @@ func Controllers(ctx context.Context, domain string) ([]string, error) {
 	return hosts, nil
 }
 
+// NameServers returns the servers that DNS lists for the zone of a domain.
+func NameServers(ctx context.Context, domain string) ([]string, error) {
+	found, err := net.DefaultResolver.LookupNS(ctx, strings.ToLower(domain)+".")
+	var hosts []string
+	for _, ns := range found {
+		hosts = append(hosts, strings.TrimSuffix(ns.Host, "."))
+	}
+	return hosts, err
+}
+
 // Conn is a connection to one controller. It is not safe for concurrent use.
 type Conn struct {
 	Controller string // its name in DNS

@@ -38,6 +38,7 @@ var (
 	ErrUnknownService = errors.New("the domain does not know that service principal name")
 	ErrUnknownAccount = errors.New("the domain has no such account")
 	ErrDisabled       = errors.New("the account is disabled, expired or locked out")
+	ErrClock          = errors.New("this node's clock is more than five minutes off the domain's")
 )
 
 // causes explains the error codes of RFC 4120 7.5.9 that a wrong setup produces.
@@ -49,7 +50,7 @@ var causes = map[int32]error{
 	errorcode.KDC_ERR_CLIENT_REVOKED:      ErrDisabled,
 	errorcode.KDC_ERR_KEY_EXPIRED:         errors.New("the account's password has expired"),
 	errorcode.KDC_ERR_ETYPE_NOSUPP:        errors.New("there is no common encryption type: enable AES for the account and export the keytab again"),
-	errorcode.KRB_AP_ERR_SKEW:             errors.New("this node's clock is more than five minutes off the domain's"),
+	errorcode.KRB_AP_ERR_SKEW:             ErrClock,
 }
 
 // codeInText finds the error code of a KDC, which the library returns only as text.

@@ -8,15 +8,17 @@ import (
 	"clusd/clusdb"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/internal/cluster/domainjoin"
+	"clusd/internal/host/directory"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/netlogon"
 )
 
 // DomainService returns the service that changes the cluster's membership through this node.
 func DomainService(c *config.Config, db *clusdb.DB, member *domainjoin.Member) *domainjoin.Service {
-	return domainjoin.New(domainjoin.Config{DB: db, Member: member, Controllers: func(ctx context.Context, realm string) ([]string, error) {
-		return controllersOf(ctx, c, realm)
-	}})
+	return domainjoin.New(domainjoin.Config{
+		DB: db, Member: member, NameServers: directory.NameServers,
+		Controllers: func(ctx context.Context, realm string) ([]string, error) { return controllersOf(ctx, c, realm) },
+	})
 }
 
 // joinedNTLM makes the NTLM mechanism of a cluster that has joined a domain. A controller verifies
