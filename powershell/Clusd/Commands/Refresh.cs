@@ -33,7 +33,7 @@ public sealed class UpdateClusterIPResourceCommand : RefreshCommand
 }
 
 [Cmdlet(VerbsData.Update, "ClusterNetworkNameResource", SupportsShouldProcess = true), OutputType(typeof(ClusterResource))]
-[Help("Registers an online Network Name in DNS again. One without the parameter DnsServer gets a warning.",
+[Help("Registers an online Network Name in DNS again. Outside a domain, one without DnsServer gets a warning.",
     "Update-ClusterNetworkNameResource 'Cluster Name'")]
 public sealed class UpdateClusterNetworkNameResourceCommand : RefreshCommand
 {
