@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -121,5 +122,18 @@ func TestWhoRegisters(t *testing.T) {
 		if unknown != test.unknown || recorded != test.recorded {
 			t.Errorf("%+v: got %q and %q", test, unknown, recorded)
 		}
+	}
+}
+
+// A node that was down while the password changed by itself must still get the witness's vote.
+func TestWitnessGetsMissedPasswords(t *testing.T) {
+	db, r := joinedDB(t)
+	r.Cluster.Current.Time = time.Now().AddDate(0, 0, -61)
+	testnode.Update(t, db, r.write)
+	member := new(Member)
+	t.Cleanup(member.Attach(db))
+	next := r.Cluster.Current.successor()
+	if _, passwords := member.Credentials(); !slices.Equal(passwords, []string{"secret", next.Text, next.successor().Text}) {
+		t.Errorf("the witness gets %q", passwords)
 	}
 }
