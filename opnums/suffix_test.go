@@ -59,3 +59,24 @@ func TestSuffixOfNames(t *testing.T) {
 	domain = ""
 	want("with a zone outside a domain", "lab.example", "lab.example", 2)
 }
+
+// The key Parameters shows the same suffix as the property, although the type has stored an empty one.
+func TestSuffixInRegistry(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	ifaces, err := New(Config{DB: s.db, Engine: onMachine{}, NodeName: testNode, Logger: zerolog.Nop()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := (&server{s.db, ifaces[0], s.dir}).client(administrator())
+	role := c.makeResource(t, c.makeGroup(t, "G"), "R", admin.TypeNetworkName)
+	id := must[wire.GetResourceIDOut](t, c, 14, wire.GetResourceIDIn{Resource: role}).ID
+	const keyAll = 0xf003f
+	root := must[wire.GetRootKeyOut](t, c, 28, wire.GetRootKeyIn{DesiredAccess: keyAll}).Key
+	key := must[wire.CreateKeyOut](t, c, 29, wire.CreateKeyIn{Key: root, SubKey: `Resources\` + id + `\Parameters`, DesiredAccess: keyAll}).Key
+	empty := registry.EncodeSZ("")
+	must[wire.SetValueOut](t, c, 32, wire.SetValueIn{Key: key, ValueName: "DnsSuffix", Type: uint32(registry.TypeSZ), Data: empty, DataSize: uint32(len(empty))})
+	if got := registry.DecodeSZ(query(t, c, key, "DnsSuffix", 64).Data); got != "lan" {
+		t.Errorf("the value is %q, want lan", got)
+	}
+}

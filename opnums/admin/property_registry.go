@@ -102,7 +102,7 @@ func (s *Session) ShownValue(tx *registry.Tx, key registry.KeyID, name string) (
 
 // ValueInUse returns a stored value of a key, or the derived value that takes its place.
 func (s *Session) ValueInUse(tx *registry.Tx, key registry.KeyID, stored registry.Value) (registry.Value, error) {
-	if !proptable.MayBeDerived(stored.Name) {
+	if !proptable.MayBeDerived(stored.Name) && !registry.SameName(stored.Name, schema.ValDNSSuffix) {
 		return stored, nil
 	}
 	used, err := s.parameterNamed(tx, key, stored.Name)
