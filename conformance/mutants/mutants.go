@@ -26,8 +26,13 @@ type Mutant struct {
 	Name  string
 	Cases string // pattern for the IDs of the cases that must detect it
 
+	// Disrupting is set if those cases need a witness disk, a DHCP server, or commands that split a
+	// network or stop nodes. They are slow.
+	Disrupting bool
+
 	method *wire.Method
 	serve  func(c *msrpc.Call, right serve) error
+	watch  func(c *msrpc.Call) // optional: sees the client's calls of all methods
 }
 
 type serve func(*msrpc.Call) error
@@ -35,7 +40,8 @@ type serve func(*msrpc.Call) error
 // Mutants returns all mutants.
 func Mutants() []Mutant {
 	return slices.Concat(clusterMutants(), groupMutants(), resourceMutants(), keyMutants(), controlMutants(), notifyMutants(), protocolMutants(),
-		controlContentMutants(), placementMutants(), resourceRuleMutants(), propertyMutants(), typedMutants(), accountMutants())
+		controlContentMutants(), placementMutants(), resourceRuleMutants(), propertyMutants(), typedMutants(), accountMutants(),
+		faultMutants(), siblingMutants())
 }
 
 // Let installs the mutants in a server's interfaces.
@@ -56,6 +62,9 @@ type handler struct {
 
 func (h *handler) Serve(c *msrpc.Call) error {
 	m, ok := h.mutants[c.Identity.Domain]
+	if m.watch != nil {
+		m.watch(c)
+	}
 	if !ok || m.method.Opnum != c.Opnum {
 		return h.Handler.Serve(c)
 	}
@@ -64,11 +73,18 @@ func (h *handler) Serve(c *msrpc.Call) error {
 
 // of builds a mutant of the method whose request type is In.
 func of[In any](what string, wrong func(m *wire.Method, c *msrpc.Call, right serve) error) Mutant {
-	all := wire.Methods()
-	i := slices.IndexFunc(all, func(m wire.Method) bool { return reflect.TypeOf(m.In) == reflect.TypeFor[In]() })
-	m := &all[i]
+	m := methodOf[In]()
 	about := strings.TrimPrefix(m.API, "Api")
-	return Mutant{about + ": " + what, "^" + about + ": ", m, func(c *msrpc.Call, right serve) error { return wrong(m, c, right) }}
+	return Mutant{
+		Name: about + ": " + what, Cases: "^" + about + ": ", method: m,
+		serve: func(c *msrpc.Call, right serve) error { return wrong(m, c, right) },
+	}
+}
+
+// methodOf returns the method whose request type is In.
+func methodOf[In any]() *wire.Method {
+	all := wire.Methods()
+	return &all[slices.IndexFunc(all, func(m wire.Method) bool { return reflect.TypeOf(m.In) == reflect.TypeFor[In]() })]
 }
 
 // seen overrides the pattern of the cases that must detect the mutant.

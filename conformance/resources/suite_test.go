@@ -17,7 +17,7 @@ import (
 	"clusd/opnums/client"
 )
 
-// The conformance suite passes on three nodes, and the manual has its results. CASES selects cases
+// The conformance suite passes on four nodes, and the manual has its results. CASES selects cases
 // by a regular expression.
 func TestSuite(t *testing.T) {
 	lab := startSuiteLabInDomain(t, nodes.Clusd())
@@ -34,6 +34,9 @@ func TestSuite(t *testing.T) {
 	}
 	results := shell(t, "cat %s", report) + "\n"
 	totals, _, _ := strings.Cut(strings.TrimPrefix(results, "**Requirements: "), ".**")
+	for _, row := range regexp.MustCompile(`(?m)^.*none of its cases calls.*$`).FindAllString(results, -1) {
+		t.Errorf("a requirement names the wrong cases: %s", row)
+	}
 	wantInDocument(t, "../../docs/reference/conformance.md", `(?s)\*\*Requirements: .*`, results)
 	wantInDocument(t, "../../README.md", `\d+ passed, .* not checked`, totals)
 	if !strings.Contains(results, "## Compared with go-msrpc") {

@@ -44,39 +44,64 @@ const (
 	beaconType = "Example Beacon"
 	shopGroup  = "Shop"
 	spareDisk  = "Cluster Disk 1"
+	quorumDisk = "Witness Disk"
 )
 
-// suiteLab is a cluster of three nodes, with all that the conformance suite can use. Its group
+// suiteLab is a cluster with all that the conformance suite can use. Its group
 // shopGroup has an address, a name, a disk and a program.
 type suiteLab struct {
 	*nodes.Cluster
 	dir           string
 	target, spare *nodes.Node
 	guest         *suiteGuest
+	dhcp          *suiteDHCP
 	callBack      string // a command that runs control
 }
 
-// startSuiteLab starts the nodes with the given binary.
+// wholeSuiteNodes is the number of nodes with which a network can be partitioned, and a witness has
+// a vote.
+const wholeSuiteNodes = 4
+
+// startSuiteLab starts three nodes with the given binary.
 func startSuiteLab(t *testing.T, clusd string) *suiteLab {
+	t.Helper()
+	return startSuiteLabOf(t, clusd, 3)
+}
+
+// attachDisks creates the disks, and shows them to a number of nodes.
+func (lab *suiteLab) attachDisks(t *testing.T, size int) *loopDisks {
+	t.Helper()
+	disks := &loopDisks{t: t, dir: lab.dir, devices: map[string]string{}}
+	t.Cleanup(disks.detach)
+	var all []string
+	for i := range size {
+		all = append(all, fmt.Sprint("NODE", i+1))
+	}
+	for name, table := range map[string][]byte{"spare": gpt([]byte(gptGUIDBytes)), "shop": nil, "free": mbr(mbrSignature, 0x83, 2048, 28672)} {
+		disks.create(name, table, "mkfs.ext4 -q -E lazy_itable_init=0,lazy_journal_init=0")
+		// The nodes share a kernel. With one device, a starting node would take another's mount for
+		// a leftover of its own, and kill its users.
+		for _, node := range all {
+			disks.attach(name+node, filepath.Join(lab.dir, name), table != nil)
+			disks.show(name+node, "wwn-"+name, node)
+		}
+	}
+	shell(t, "truncate -s 64M %s/quorum", lab.dir)
+	disks.attach("quorum", filepath.Join(lab.dir, "quorum"), false)
+	disks.show("quorum", "wwn-quorum", all...)
+	return disks
+}
+
+func startSuiteLabOf(t *testing.T, clusd string, size int) *suiteLab {
 	t.Helper()
 	lab := &suiteLab{dir: sharedDir(t)}
 	shell(t, "mkdir %[1]s/types %[1]s/witness; go build -o %[1]s/types/beacon clusd/resmon/sdk/example", lab.dir)
 	if _, err := nodes.ConformanceSuite(); err != nil { // it may have to be compiled
 		t.Fatal(err)
 	}
-	disks := &loopDisks{t: t, dir: lab.dir, devices: map[string]string{}}
-	t.Cleanup(disks.detach)
-	for name, table := range map[string][]byte{"spare": gpt([]byte(gptGUIDBytes)), "shop": nil, "free": mbr(mbrSignature, 0x83, 2048, 28672)} {
-		disks.create(name, table, "mkfs.ext4 -q -E lazy_itable_init=0,lazy_journal_init=0")
-		// The nodes share a kernel. With one device, a starting node would take another's mount for
-		// a leftover of its own, and kill its users.
-		for _, node := range []string{"NODE1", "NODE2", "NODE3"} {
-			disks.attach(name+node, filepath.Join(lab.dir, name), table != nil)
-			disks.show(name+node, "wwn-"+name, node)
-		}
-	}
+	disks := lab.attachDisks(t, size)
 	hypervisors := guestlab.Start(t, nodes.Options{
-		OwnMounts: true, Furnish: disks.furnish(), Form: []string{"--ip", nodes.Free(0, 100).String()},
+		Nodes: size, OwnMounts: true, Furnish: disks.furnish(), Form: []string{"--ip", nodes.Free(0, 100).String()},
 		Config: fmt.Sprintf("rpc: {version2: true}\nwindows: {management: true, smb: off, udp_networks: %s}\nresources: {ocf_dir: '', types_dir: %s/types}\n",
 			nodes.Free(0, 100).Masked(), lab.dir) + fmt.Sprintf("auth: {domain_controllers: %s}\n", nodes.ClientAddress(0)),
 		Before: func(n *nodes.Node) error { n.Program = clusd; return nil },
@@ -93,6 +118,7 @@ func startSuiteLab(t *testing.T, clusd string) *suiteLab {
 	everyNodeHas(t, lab.Cluster, beaconType)
 	lab.addResources(t)
 	lab.guest = addSuiteGuest(t, hypervisors)
+	lab.dhcp = startSuiteDHCP(t, lab)
 	lab.callBack = lab.serveControl(t)
 	return lab
 }
@@ -109,6 +135,7 @@ func (lab *suiteLab) addResources(t *testing.T) {
 	shell(t, "cd %s; truncate -s 32M pool1 pool2; mkfs.btrfs -q --mixed pool1 pool2", lab.dir)
 	devices := fmt.Sprintf("Devices=%[1]s/pool1,%[1]s/pool2", lab.dir)
 	lab.Group(t, "Pools", nodes.Resource{Name: "Pool", Type: "Storage Pool", Properties: []string{devices, "MountPoint=/srv/pool"}})
+	lab.Group(t, "Witnesses", nodes.Resource{Name: quorumDisk, Type: "Physical Disk", Properties: []string{"Device=/dev/disk/by-id/wwn-quorum"}})
 	for _, command := range []string{
 		"disk add wwn-spare --mount-point /srv/spare", "affinity create Apart --type DifferentNode " + shopGroup,
 		"faultdomain create C1 --type Chassis", "faultdomain set NODE1 --parent C1", "faultdomain set NODE2 --parent C1",
@@ -124,9 +151,21 @@ func (lab *suiteLab) addResources(t *testing.T) {
 	}
 }
 
-// control does what the suite asks of its commands for the spare node, the quorum and the guest.
+// control does what the suite asks of its commands. The verbs for a network, the cluster and DHCP
+// follow the name of their subject.
 func (lab *suiteLab) control(verb string) error {
+	switch subject, rest, _ := strings.Cut(verb, " "); subject {
+	case "network":
+		return lab.controlNetwork(rest)
+	case "dhcp":
+		return lab.dhcp.control(rest)
+	}
 	switch verb {
+	case "cluster restart":
+		stop := func(n *nodes.Node) error { return errors.Join(n.Signal(syscall.SIGTERM), n.AwaitExit()) } // it may have exited
+		return errors.Join(nodes.Each(lab.Nodes, stop), nodes.Each(lab.Nodes, (*nodes.Node).Start))
+	case "cluster wipe":
+		return os.RemoveAll(filepath.Join(lab.spare.StateDir(), "db"))
 	case "stop":
 		return lab.spare.Stop()
 	case "start":
@@ -146,7 +185,7 @@ func (lab *suiteLab) control(verb string) error {
 // serveControl writes the suite's scripts. It returns a command that hands its argument to control.
 func (lab *suiteLab) serveControl(t *testing.T) string {
 	t.Helper()
-	const relay = `echo "$1" >"$0.verb"; read status <"$0.status"; exit $status`
+	const relay = `echo "$*" >"$0.verb"; read status <"$0.status"; exit $status`
 	for name, text := range map[string]string{"adapter": adapter, "stubborn": stubborn, "control": relay} {
 		if err := os.WriteFile(filepath.Join(lab.dir, name), []byte(text), 0o755); err != nil {
 			t.Fatal(err)
@@ -166,7 +205,7 @@ func (lab *suiteLab) serveControl(t *testing.T) string {
 	go func() {
 		for verbs.Scan() {
 			status, report := 0, t.Error
-			if verb := verbs.Text(); verb == "kept" || verb == "booted" { // a mutant may cause either answer
+			if slices.Contains([]string{"kept", "booted", "dhcp renewed", "dhcp released"}, verbs.Text()) { // a mutant may cause either answer
 				report = t.Log
 			}
 			if err := lab.control(verbs.Text()); err != nil {
@@ -186,6 +225,8 @@ func (lab *suiteLab) allOptions() []string {
 		"--spare", lab.spare.Name, "--spare-command", lab.callBack, "--quorum-command", lab.callBack,
 		"--adapter-command", "ip netns exec " + lab.target.Host.Namespace + " sh " + lab.dir + "/adapter",
 		"--guest", lab.guest.Resource, "--guest-command", lab.callBack, "--upgrade", beaconType + "=" + lab.dir + "/types/beacon",
+		"--witness-disk", quorumDisk, "--network-command", lab.callBack + " network", "--cluster-command", lab.callBack + " cluster",
+		"--dhcp-command", lab.callBack + " dhcp",
 	}
 }
 

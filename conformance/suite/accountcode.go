@@ -42,6 +42,10 @@ func accountCodeCases() (list []Case) {
 		add(name, "an online name", func(t *T, c *code) {
 			r, _ := t.nameWithAccount()
 			t.codeFails("an online name", r, c, passwordInfo(size, "", ""), win32.ErrResourceOnline)
+			in := passwordInfo(size, "", "")
+			t.wants("an online name", &wire.NodeResourceControlIn{
+				Resource: r, Node: t.here(), ControlCode: c.number, InBuffer: in, InBufferSize: uint32(len(in)),
+			}, Status(win32.ErrResourceOnline))
 			t.equal("the state of the account", t.accountState(r), accountGood)
 		})
 	}

@@ -12,9 +12,14 @@ func (t *T) plugged() wire.HNetwork {
 	t.need(run.target.Adapter != nil, "a command that adds and removes a network adapter")
 	t.cleanup(func(s *Session) error { return withoutCase(t.ctx, s, func(t *T) { t.unplug(run) }) })
 	t.adapter(run, "add")
+	return t.newNetwork()
+}
+
+// newNetwork waits for a network that the run did not begin with, and opens it.
+func (t *T) newNetwork() wire.HNetwork {
 	var fresh []string
 	t.eventually("new network", func() bool {
-		fresh = t.fresh(run)
+		fresh = t.fresh(t.worker.run)
 		return len(fresh) > 0
 	})
 	h := ask[wire.OpenNetworkOut](t, &wire.OpenNetworkIn{NetworkName: fresh[0]}).Network

@@ -31,7 +31,6 @@ func clusterCodeCases() []Case {
 			})
 		}),
 		disruptive("CLUSTER_SET_DNS_DOMAIN", "the suffix changes", "changing the DNS domain", changesDNSDomain),
-		codeCase("CLUSTER_SHUTDOWN", "all nodes stop", func(t *T, _ *code) { t.need(false, "a cluster that may be shut down") }),
 		codeCase("CLUSTER_GET_OS_AND_OS_VERSION_INFO", "two strings and their lengths", checkSystemVersion),
 		codeCase("CLUSTER_IS_READY_FOR_UPGRADE", "as the nodes' versions say", func(t *T, c *code) {
 			t.requireCode(rollingUpgrades, t.cluster(), c, nil)

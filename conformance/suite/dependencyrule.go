@@ -75,6 +75,7 @@ func dependencyExpressionCases() []Case {
 			t.wants("itself", t.resExpression(r, "[%s] or [%s]", on, r), Status(87))
 			t.wants("of another group", t.resExpression(r, "[%s] or [%s]", on, t.res()), Status(87))
 		}),
+		overTCP(in2(customCase("a chain of a hundred", &wire.AddResourceDependencyIn{}, func(t *T) { t.deepestChain() }))),
 		withErratum(presentProviderErratum, customCase("one that is a provider already: 5003", set, extendsExpression)),
 		customCase("through a chain with alternatives", &wire.GetResourceNetworkNameIn{}, func(t *T) {
 			g := t.group()

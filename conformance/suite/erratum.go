@@ -18,8 +18,8 @@ var (
 		"https://learn.microsoft.com/azure/azure-sql/virtual-machines/windows/availability-group-distributed-network-name-dnn-listener-configure",
 	}
 	interfaceStatesErratum = erratum{
-		"The states Failed and Unavailable of an interface are said to be 0 and 2. Clients are built with " +
-			"clusapi.h, in which they are 1 and 0, so those numbers are accepted too.",
+		"The states Failed, Unreachable and Unavailable of an interface are said to be 0, 1 and 2. Clients are built with " +
+			"clusapi.h, in which they are 1, 2 and 0, so those numbers are accepted too.",
 		"https://learn.microsoft.com/windows/win32/api/clusapi/ne-clusapi-cluster_netinterface_state",
 	}
 	lastNodeErratum = erratum{

@@ -15,6 +15,7 @@ const (
 	ownerPart = 1
 	groupPart = 2
 	daclPart  = 4
+	saclPart  = 8
 )
 
 // Access lists of keys. The second denies only the right to create links, so that a later run can
@@ -89,6 +90,7 @@ func keySecurityCases() []Case {
 			t.wants("", &wire.OpenKeyIn{Key: parent, SubKey: "guarded", DesiredAccess: keyAll}, keyDenied)
 		}),
 		customCase("only the selected parts", &wire.SetKeySecurityIn{}, (*T).checkSetKeyParts),
+		customCase("the owner and the audit rules", &wire.SetKeySecurityIn{}, (*T).checkSetKeyAudit),
 		refusal(Status(win32.ErrInvalidParameter), "not self-relative", func(t *T) *wire.SetKeySecurityIn {
 			d := t.encodeDescriptor(openToAll)
 			d.Descriptor[3] &^= 0x80
@@ -117,6 +119,34 @@ func (t *T) checkSetKeyParts() {
 	const users, guests = "S-1-5-32-545", "S-1-5-32-546"
 	t.equal("the group after a change of the access list", set(daclPart, "G:"+guests+withoutLinks), users)
 	t.equal("the group after its change", set(groupPart, "G:"+guests+openToAll), guests)
+}
+
+// checkSetKeyAudit sends a descriptor whose owner and audit rules both differ, and selects one at a time.
+func (t *T) checkSetKeyAudit() {
+	const (
+		privilegeNotHeld      = Status(1314)
+		administrators, users = "S-1-5-32-544", "S-1-5-32-545"
+		one, two              = "S:(AU;SA;KR;;;BG)", "S:(AU;SA;KR;;;BG)(AU;FA;KR;;;BU)"
+	)
+	parent := t.key()
+	t.guardedKey(parent, openToAll)
+	out, err := t.call(&wire.OpenKeyIn{Key: parent, SubKey: "guarded", DesiredAccess: keyAll | uint32(sd.AccessSystemSecurity)})
+	t.need(!same(err, privilegeNotHeld) && !same(err, keyDenied), "an account that may change audit rules")
+	if err != nil {
+		t.Fatalf("open the key for its audit rules: %v", err)
+	}
+	key := out.(*wire.OpenKeyOut).Key
+	set := func(parts uint32, sddl, owner string, rules int) {
+		_, failed := t.call(&wire.SetKeySecurityIn{Key: key, SecurityInformation: parts, Descriptor: t.encodeDescriptor(sddl)})
+		t.need(!same(failed, Status(win32.ErrInvalidOwner)), "an account that may give a key any owner")
+		d, _ := t.keyDescriptor(key, ownerPart|saclPart)
+		if failed != nil || d.Owner.String() != owner || d.SACL == nil || len(d.SACL.ACEs) != rules {
+			t.Errorf("parts %#x: %s, owner %s and audit rules %v, want %s and %d rules", parts, outcome(failed), d.Owner, d.SACL, owner, rules)
+		}
+	}
+	set(ownerPart|saclPart, "O:"+administrators+one, administrators, 1)
+	set(ownerPart, "O:"+users+two, users, 1)
+	set(saclPart, "O:"+administrators+two, users, 2)
 }
 
 // checkDescriptorSize allows for a list of audit rules, which the account may be unable to read.

@@ -100,20 +100,3 @@ func registersName(t *T, c *code) {
 	t.need(err == nil && before != "", "a DNS server that accepts the suite's names")
 	t.eventually("new time of the last update of DNS", func() bool { return updated() != before })
 }
-
-// leaseCodeCases checks that the codes for DHCP do no harm to an address without a lease.
-func leaseCodeCases() (list []Case) {
-	for _, name := range []string{"RESOURCE_IPADDRESS_RENEW_LEASE", "RESOURCE_IPADDRESS_RELEASE_LEASE"} {
-		list = append(list, alone(codeCase(name, "a static address", func(t *T, c *code) {
-			r := t.address(t.group())
-			_, offline := t.control(r, c.number, nil, 0)
-			_, online := t.control(t.online(r), c.number, nil, 0)
-			if offline == nil || online == nil {
-				t.Errorf("%s offline and %s online, although there is no lease", outcome(offline), outcome(online))
-			}
-			t.equal("the state", t.whereabouts(r).State, resOnline)
-			t.need(false, "a DHCP server") // a server that lacks the code also refuses
-		})))
-	}
-	return list
-}

@@ -177,22 +177,16 @@ func (t *T) wantInterfaceState(got, specified, inHeader uint32) {
 
 func networkStateCases() []Case {
 	const (
-		up, networkDown                     uint32 = 3, 1 // [MS-CMRP] 3.1.4.2.94 and 3.1.4.2.83
 		failed, unavailable                 uint32 = 0, 2
 		failedInHeader, unavailableInHeader uint32 = 1, 0
 	)
-	ofInterface := func(t *T, name string) uint32 {
-		return ask[wire.GetNetInterfaceStateOut](t, &wire.GetNetInterfaceStateIn{NetInterface: t.interfaceCalled(name)}).State
-	}
-	ofNetwork := func(t *T, h wire.HNetwork) uint32 {
-		return ask[wire.GetNetworkStateOut](t, &wire.GetNetworkStateIn{Network: h}).State
-	}
+	ofInterface := func(t *T, name string) uint32 { return t.stateOfInterface(t.interfaceCalled(name)) }
 	cut := func(t *T) (wire.HNetwork, string) {
 		h := t.plugged()
 		name := t.interfacesOnNetwork(h, 0)[0]
-		t.eventually("interface that is up", func() bool { return ofInterface(t, name) == up })
+		t.eventually("interface that is up", func() bool { return ofInterface(t, name) == interfaceUp })
 		t.adapter(t.worker.run, "cut")
-		t.eventually("interface that is no longer up", func() bool { return ofInterface(t, name) != up })
+		t.eventually("interface that is no longer up", func() bool { return ofInterface(t, name) != interfaceUp })
 		return h, name
 	}
 	return append(during(absent, withErratum(interfaceStatesErratum, customCase("its node is down", &wire.GetNetInterfaceStateIn{}, func(t *T) {
@@ -204,14 +198,14 @@ func networkStateCases() []Case {
 			h := t.network()
 			t.eventually("network that is up", func() bool {
 				for _, name := range t.interfacesOnNetwork(h, 0) {
-					t.need(ofInterface(t, name) == up, "a network whose interfaces are all up")
+					t.need(ofInterface(t, name) == interfaceUp, "a network whose interfaces are all up")
 				}
-				return ofNetwork(t, h) == up
+				return t.stateOfNetwork(h) == networkUp
 			})
 		}),
 		alone(customCase("down without a link", &wire.GetNetworkStateIn{}, func(t *T) {
 			h, _ := cut(t)
-			t.eventually("network that is down", func() bool { return ofNetwork(t, h) == networkDown })
+			t.networkBecomes(h, networkDown)
 		})),
 		alone(in3(withErratum(interfaceStatesErratum, customCase("failed without a link", &wire.GetNetInterfaceStateIn{}, func(t *T) {
 			_, name := cut(t)

@@ -35,7 +35,7 @@ func (e *event) payload() Case {
 
 func notifyCases() []Case {
 	var list []Case
-	for _, e := range slices.Concat(objectEvents(), groupEvents(), adapterEvents(), upgradeEvents()) {
+	for _, e := range slices.Concat(objectEvents(), groupEvents(), adapterEvents(), quorumEvents(), upgradeEvents()) {
 		c := e.payload()
 		c.Run = func(t *T) {
 			port := t.port2()
@@ -53,27 +53,23 @@ func notifyCases() []Case {
 		}
 		list = append(list, c)
 	}
-	return append(list, flood())
+	return append(list, flood(), alone(overTCP(in2(customCase("a flood of events", &wire.GetNotifyIn{}, floodInVersion2)))))
 }
+
+// floodSize is the number of events that overflow a server's queue.
+const floodSize = 10_000
 
 // flood returns the case in which a client reads no events until the server's queue has overflowed.
 func flood() Case {
-	const many = 10_000
 	c := (&event{about: "CLUSTER_LOST_NOTIFICATIONS", alone: true}).payload()
 	c.Run = func(t *T) {
-		port, first, key := t.port2(), t.port(), t.key()
-		last, after := t.port(), t.key()
-		t.do(&wire.AddNotifyKeyIn{Notify: last, Key: after, NotifyKey: notifyKey, Filter: registryValue})
-		t.do(&wire.AddNotifyKeyIn{Notify: first, Key: key, NotifyKey: notifyKey, Filter: registryValue})
+		port, first, second, key := t.port2(), t.port(), t.port(), t.key()
+		for _, p := range []wire.HNotify{first, second} {
+			t.do(&wire.AddNotifyKeyIn{Notify: p, Key: key, NotifyKey: notifyKey, Filter: registryValue})
+		}
 		watch := wire.NotifyFilter{ObjectType: registry, FilterFlags: 8}
 		t.do(&wire.AddNotifyV2In{Notify: port, Object: wire.HGeneric(key), Filter: watch, NotifyKey: notifyKey, Version: 2})
-		var batch []byte
-		for n := range many {
-			batch = command(batch, batchSet, regBinary, fmt.Sprint(n), nil)
-		}
-		t.do(&wire.ExecuteBatchIn{Key: key, Data: batch, DataSize: uint32(len(batch))})
-		t.put(after, nil)
-		t.do(&wire.GetNotifyAsyncIn{Notify: last}) // wait for delivery, or the client might keep up with a slow server
+		t.floodKey(t.known[key].name)
 		lost := wire.Notification{NotifyKey: notifyKey, Data: wire.NotificationData{Filter: wire.NotifyFilter{ObjectType: 1, FilterFlags: 0x200}}}
 		came := 0
 		t.soon("lost-notifications event", func() bool {
@@ -81,18 +77,57 @@ func flood() Case {
 				if n.Data.Filter != watch {
 					t.equal("the event", n, lost)
 					t.lost(first)
+					t.lostInGetNotify(second)
 					return true
 				}
 				came++
-				t.need(came < many, "a bounded event queue")
-				if n.Data.ObjectID == fmt.Sprint(many-1) {
-					t.Fatalf("%d of %d events arrived, and the server did not report the loss", came, many)
+				t.need(came < floodSize, "a bounded event queue")
+				if n.Data.ObjectID == fmt.Sprint(floodSize-1) {
+					t.Fatalf("%d of %d events arrived, and the server did not report the loss", came, floodSize)
 				}
 			}
 			return false
 		})
 	}
 	return c
+}
+
+// floodKey sets floodSize values of a key under the root, and waits until the server has queued their
+// events. Otherwise the client might keep up with a slow server.
+func (t *T) floodKey(name string) {
+	last, after := t.port(), t.key()
+	t.do(&wire.AddNotifyKeyIn{Notify: last, Key: after, NotifyKey: notifyKey, Filter: registryValue})
+	var batch []byte
+	for n := range floodSize {
+		batch = command(batch, batchSet, regBinary, fmt.Sprint(n), nil)
+	}
+	t.inVersion3(func() {
+		key := ask[wire.OpenKeyOut](t, &wire.OpenKeyIn{Key: t.root(), SubKey: name, DesiredAccess: keyAll}).Key
+		t.do(&wire.ExecuteBatchIn{Key: key, Data: batch, DataSize: uint32(len(batch))})
+	})
+	t.put(after, nil)
+	t.do(t.nextEvent(last))
+}
+
+// floodInVersion2 reads all events of a flood. None may report that others were lost.
+func floodInVersion2(t *T) {
+	const nothingInTime = Status(258)
+	port, key := t.port(), t.key()
+	t.do(&wire.AddNotifyKeyIn{Notify: port, Key: key, NotifyKey: notifyKey, Filter: registryValue})
+	t.floodKey(t.known[key].name)
+	t.told(port, registryValue, t.known[key].name)
+	for range floodSize {
+		out, err := t.call(&wire.GetNotifyIn{Notify: port, Timeout: 1})
+		switch {
+		case same(err, nothingInTime):
+			return
+		case err != nil:
+			t.Fatalf("%s, want an event or %s", outcome(err), nothingInTime)
+		case out.(*wire.GetNotifyOut).Filter != registryValue:
+			t.Fatalf("an event has the filter %#x, want only %#x", out.(*wire.GetNotifyOut).Filter, registryValue)
+		}
+	}
+	t.Errorf("there are more events than changes")
 }
 
 // lost waits until a version 1 port reports that value events were lost.
@@ -106,6 +141,15 @@ func (t *T) lost(port wire.HNotify) {
 		}
 		return false
 	})
+}
+
+// lostInGetNotify is like lost, but reads one event at a time. The timeout applies to each of them.
+func (t *T) lostInGetNotify(port wire.HNotify) {
+	filter := uint32(registryValue)
+	for n := 0; n < floodSize && filter == registryValue; n++ {
+		filter = ask[wire.GetNotifyOut](t, t.nextEvent(port)).Filter
+	}
+	t.equal("the event of GetNotify", filter, uint32(reconnected))
 }
 
 // wantEventV2 waits for an event on a version 2 port. It skips other events, which concurrent cases

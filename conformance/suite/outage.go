@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"clusd/opnums/wire"
@@ -19,6 +20,11 @@ type outage struct {
 	inactive        map[string]error // by method: changes after the node had lost its quorum
 	readOnlyChanges map[string]error // by method: changes after it had restarted without one
 	readOnlyReads   map[string]error
+
+	inactiveInVersion2 map[string]error // nil if the server lacks version 2
+	readOnlyLists      map[string]error // by class: all lists but that of the nodes
+	readOnlyHandle     map[string]error // a change through a handle; nil if the server opened none
+	calls              callSet          // the requests to the read-only server
 }
 
 // What the suite stores before an outage, and what it tries to create during it.
@@ -63,12 +69,21 @@ func (o *outage) observe(t *T) {
 		}
 	}
 	g, key := t.group(), t.key()
-	r := t.resIn(g)
+	resource := t.known[t.resIn(g)].name
 	t.put(key, []byte(outageValue))
 	o.group, o.key = t.known[g].name, t.known[key].name
-	creations := []any{
-		&wire.CreateGroupIn{GroupName: refusedName}, &wire.CreateGroupExIn{GroupName: refusedName}, &wire.CreateGroupSetIn{GroupSetName: refusedName},
-		&wire.CreateResourceTypeIn{TypeName: refusedName, DisplayName: refusedName, DLLName: "none.dll", LooksAlive: 5000, IsAlive: 60000},
+	changes := o.changes(t, resource)
+	askInVersion2 := func() {}
+	if version2 := (Dialect{Version: 2}); slices.Contains(t.worker.run.info.Dialects, version2) {
+		s, err := dial(t.ctx, target, target.Admin, version2)
+		if err != nil {
+			t.Fatalf("connect in version 2: %v", err)
+		}
+		defer s.close()
+		t.through(s, func() {
+			requests := o.changes(t, resource)
+			askInVersion2 = func() { o.inactiveInVersion2 = s.answersTo(requests...) }
+		})
 	}
 
 	control("lose")
@@ -77,31 +92,63 @@ func (o *outage) observe(t *T) {
 		_, err := t.callOnce(&wire.GetGroupStateIn{Group: g})
 		return err != nil
 	})
-	o.inactive = t.answersTo(append([]any{
-		&wire.SetValueIn{Key: key, ValueName: "value", Type: regBinary}, &wire.DeleteValueIn{Key: key, ValueName: "value"},
-		&wire.SetGroupNameIn{Group: g, GroupName: refusedName}, &wire.DeleteResourceIn{Resource: r}, &wire.DeleteGroupIn{Group: g, Force: 1},
-	}, creations...)...)
+	var asking sync.WaitGroup
+	asking.Go(askInVersion2)
+	o.inactive = t.answersTo(changes...)
+	asking.Wait()
 
 	control("restart")
 	t.within(func() bool { // a server need not listen before it is active
 		time.Sleep(100 * time.Millisecond)
 		s, err := dial(t.ctx, target, target.Admin, t.dialect)
-		if err != nil {
-			return false
+		if err == nil {
+			defer s.close()
+			t.through(s, func() { o.observeReadOnly(t) })
 		}
-		defer s.close()
-		const nodes = 1
-		o.readOnlyChanges = s.answersTo(creations...)
-		o.readOnlyReads = s.answersTo(&wire.CreateEnumIn{Type: nodes}, &wire.GetClusterNameIn{},
-			&wire.OpenGroupIn{GroupName: o.group}, &wire.GetRootKeyIn{DesiredAccess: keyRead})
-		opened, err := s.callOnce(&wire.OpenClusterIn{})
-		if o.readOnlyReads["ApiOpenCluster"] = err; err == nil {
-			cluster := opened.(*wire.OpenClusterOut).Cluster
-			maps.Copy(o.readOnlyReads, s.answersTo(
-				&wire.ClusterControlIn{Cluster: cluster, ControlCode: codeNamed("CLUSTER_GET_OS_AND_OS_VERSION_INFO").number, OutBufferSize: ampleOutput},
-				&wire.CreateNetInterfaceEnumIn{Cluster: cluster, NodeName: t.worker.run.info.Node, NetworkName: t.firstNetwork()}))
-		}
-		return true
+		return err == nil
+	})
+}
+
+// creations returns the requests of a protocol version that create an object.
+func creations(version uint16) []any {
+	list := []any{&wire.CreateGroupIn{GroupName: refusedName}, newTypeRequest(refusedName)}
+	if version == 2 {
+		return list
+	}
+	return append(list, &wire.CreateGroupExIn{GroupName: refusedName}, &wire.CreateGroupSetIn{GroupSetName: refusedName})
+}
+
+// changes opens the objects of the outage, and returns requests that change them or create others.
+func (o *outage) changes(t *T, resource string) []any {
+	g, r := t.reopenGroup(o.group), t.resourceCalled(resource)
+	key := ask[wire.OpenKeyOut](t, &wire.OpenKeyIn{Key: t.root(), SubKey: o.key, DesiredAccess: keyAll}).Key
+	return append(creations(t.dialect.Version),
+		&wire.SetValueIn{Key: key, ValueName: "value", Type: regBinary}, &wire.DeleteValueIn{Key: key, ValueName: "value"},
+		&wire.SetGroupNameIn{Group: g, GroupName: refusedName}, &wire.DeleteResourceIn{Resource: r}, &wire.DeleteGroupIn{Group: g, Force: 1})
+}
+
+// observeReadOnly asks a node that has started without a quorum.
+func (o *outage) observeReadOnly(t *T) {
+	const nodes = 1
+	defer func() { o.calls = t.sent }()
+	o.readOnlyChanges, o.readOnlyLists = t.answersTo(creations(t.dialect.Version)...), map[string]error{}
+	for class, kind := range map[string]uint32{
+		"types": 2, "resources": 4, "groups": 8, "networks": 0x10, "interfaces": 0x20, "internal networks": listedInternal, "nodes and groups": nodes | 8,
+	} {
+		_, o.readOnlyLists[class] = t.callOnce(&wire.CreateEnumIn{Type: kind})
+	}
+	o.readOnlyReads = t.answersTo(&wire.CreateEnumIn{Type: nodes}, &wire.GetClusterNameIn{},
+		&wire.OpenGroupIn{GroupName: o.group}, &wire.GetRootKeyIn{DesiredAccess: keyRead})
+	opened, err := t.callOnce(&wire.OpenClusterIn{})
+	if o.readOnlyReads["ApiOpenCluster"] = err; err != nil {
+		return
+	}
+	cluster, nothing := opened.(*wire.OpenClusterOut).Cluster, encodedProperties()
+	maps.Copy(o.readOnlyReads, t.answersTo(
+		&wire.ClusterControlIn{Cluster: cluster, ControlCode: codeNamed("CLUSTER_GET_OS_AND_OS_VERSION_INFO").number, OutBufferSize: ampleOutput},
+		&wire.CreateNetInterfaceEnumIn{Cluster: cluster, NodeName: t.worker.run.info.Node, NetworkName: t.firstNetwork()}))
+	o.readOnlyHandle = t.answersTo(&wire.ClusterControlIn{
+		Cluster: cluster, ControlCode: codeNamed("CLUSTER_SET_COMMON_PROPERTIES").number, InBuffer: nothing, InBufferSize: uint32(len(nothing)),
 	})
 }
 
@@ -123,6 +170,7 @@ func outageCases() []Case {
 	judging := func(name string, check func(*T, *outage)) Case {
 		return Case{Name: name, Kind: Sequence, About: "without a quorum", Spec: "3.1.4.2", Run: func(t *T) {
 			t.need(t.worker.run.outage != nil, "a command that takes the quorum from the node")
+			t.calls.add(t.worker.run.outage.calls)
 			check(t, t.worker.run.outage)
 		}}
 	}
@@ -134,15 +182,25 @@ func outageCases() []Case {
 			}
 		}
 	}
-	return during(afterOutage,
-		judging("a node that is no longer active refuses changes", func(t *T, o *outage) {
-			const shuttingDown = Status(5073)
-			for _, method := range slices.Sorted(maps.Keys(o.inactive)) {
-				err := o.inactive[method]
-				if status, answered := errors.AsType[Status](err); err == nil || answered && status != notReady && status != shuttingDown {
-					t.Errorf("%s: %s, want status 5072, status 5073 or no answer", method, outcome(err))
-				}
+	wantInactive := func(t *T, answers map[string]error) {
+		const nodeShuttingDown = Status(5073)
+		for _, method := range slices.Sorted(maps.Keys(answers)) {
+			err := answers[method]
+			if status, answered := errors.AsType[Status](err); err == nil || answered && status != notReady && status != nodeShuttingDown {
+				t.Errorf("%s: %s, want status 5072, status 5073 or no answer", method, outcome(err))
 			}
+		}
+	}
+	return during(afterOutage,
+		judging("a node that is no longer active refuses changes", func(t *T, o *outage) { wantInactive(t, o.inactive) }),
+		judging("an inactive node refuses changes in version 2", func(t *T, o *outage) {
+			t.need(o.inactiveInVersion2 != nil, "version 2 over TCP")
+			wantInactive(t, o.inactiveInVersion2)
+		}),
+		judging("a read-only server lists nothing but nodes", func(t *T, o *outage) { wantAll(t, o.readOnlyLists, sharingPaused) }),
+		judging("a change through a handle of a read-only server", func(t *T, o *outage) {
+			t.need(o.readOnlyHandle != nil, "a server that opens handles before it is active")
+			wantAll(t, o.readOnlyHandle, sharingPaused)
 		}),
 		judging("a read-only server refuses changes", func(t *T, o *outage) { wantAll(t, o.readOnlyChanges, sharingPaused) }),
 		judging("a read-only server answers reads", func(t *T, o *outage) { wantAll(t, o.readOnlyReads, nil) }),

@@ -33,6 +33,10 @@ var prerequisiteFlags = map[string]string{
 
 	"a cluster that may be disrupted":                   "--disruptive",
 	"a share for a witness":                             "--witness",
+	"a disk for a witness":                              "--witness-disk",
+	"a DHCP server":                                     "--dhcp-command",
+	"a command that splits a network":                   "--network-command",
+	"a command that controls all nodes":                 "--cluster-command",
 	"a third-party resource type":                       "--upgrade",
 	"a command that adds and removes a network adapter": "--adapter-command",
 	"a command that takes the quorum from the node":     "--quorum-command",

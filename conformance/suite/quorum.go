@@ -1,16 +1,14 @@
 package suite
 
 import (
-	"errors"
 	"slices"
-	"strings"
 
-	"clusd/opnums/proplist"
 	"clusd/opnums/wire"
 )
 
 const (
-	quorumWithWitness = 0x400 // the log size that stands for the nodes and a witness
+	quorumWithWitness = 0x400   // the log size that stands for the nodes and a witness
+	diskLogSize       = 4 << 20 // a log size that stands for a disk alone
 	shareWitnessType  = "File Share Witness"
 )
 
@@ -70,35 +68,46 @@ func (t *T) needsMajority() {
 	t.need(t.quorumNow().MaxQuorumLogSize == 0, "a cluster without a witness")
 }
 
-func diskAloneQuorum(t *T) {
-	const logSize = 4 << 20
-	t.needsMajority()
-	disk := t.disk()
+// chooseDiskAlone lets a disk decide alone, or ends the case if the server cannot do that.
+func (t *T) chooseDiskAlone(disk wire.HRes, logSize uint32) {
 	_, err := t.call(&wire.SetQuorumResourceIn{Resource: disk, MaxQuorumLogSize: logSize})
 	if same(err, Status(5021)) {
 		t.notImplemented("a quorum of one disk")
 	} else if err != nil {
 		t.Fatalf("%s, want success", outcome(err))
 	}
+}
+
+func diskAloneQuorum(t *T) {
+	t.needsMajority()
+	disk := t.disk()
+	t.chooseDiskAlone(disk, diskLogSize)
 	defer t.do(&wire.SetQuorumResourceIn{Resource: disk})
 	q := t.quorumNow()
 	t.equal("that the size stands for a disk alone", q.MaxQuorumLogSize != 0 && q.MaxQuorumLogSize != quorumWithWitness, true)
-	t.equal("that it names the disk", strings.EqualFold(q.ResourceName, t.known[disk].name), true)
+	t.wantQuorumDisk(q, disk)
 	checkQuorumAnswer(t, nil, &q)
 }
 
-// dropOwnWitness returns to a majority of the nodes if the suite has made the quorum resource.
+// dropOwnWitness returns to a majority of the nodes if the quorum resource is in a group of the suite.
 func dropOwnWitness(s *Session) error {
 	out, err := s.call(&wire.GetQuorumResourceIn{})
 	if err != nil {
 		return err
 	}
 	name := out.(*wire.GetQuorumResourceOut).ResourceName
-	if !isOurs(name) {
+	if name == "" {
 		return nil
 	}
-	if out, err = s.call(&wire.OpenResourceIn{ResourceName: name}); err == nil {
-		_, err = s.call(&wire.SetQuorumResourceIn{Resource: out.(*wire.OpenResourceOut).Resource})
+	if out, err = s.call(&wire.OpenResourceIn{ResourceName: name}); err != nil {
+		return err
+	}
+	witness := out.(*wire.OpenResourceOut).Resource
+	if out, err = s.call(&wire.GetResourceStateIn{Resource: witness}); err != nil {
+		return err
+	}
+	if isOurs(name) || isOurs(out.(*wire.GetResourceStateOut).GroupName) {
+		_, err = s.call(&wire.SetQuorumResourceIn{Resource: witness})
 	}
 	return err
 }
@@ -119,15 +128,7 @@ func witnessAndBack(t *T) {
 	t.needsMajority()
 	g := t.group()
 	witness, other := t.shareWitness(g), t.runnable(g)
-	const threshold = "SameSubnetThreshold" // a server may raise it for a slow share
-	was := proplist.One(threshold, proplist.SyntaxDWord, t.valueOf(t.cluster(), getCommon, threshold))
-	t.cleanup(func(s *Session) error {
-		return errors.Join(dropOwnWitness(s), withoutCase(t.ctx, s, func(t *T) {
-			if !slices.Equal(t.valueOf(t.cluster(), getCommon, threshold), was.Values[0].Data) {
-				t.assign(t.cluster(), setCommon, was)
-			}
-		}))
-	})
+	t.restoresMajority()
 	choose := &wire.SetQuorumResourceIn{Resource: t.online(witness), MaxQuorumLogSize: quorumWithWitness}
 	t.do(&wire.AddResourceDependencyIn{Resource: other, DependsOn: witness})
 	t.wants("with a dependent", choose, Status(5069))

@@ -33,6 +33,8 @@ type Result struct {
 
 	NotImplemented bool   // Lacks is a function of the server
 	WindowsNote    string // with NotImplemented: the source which says that Windows lacks it too
+
+	calls callSet
 }
 
 // Failed returns the results of the cases that failed, except known deviations.
@@ -146,13 +148,17 @@ func (r *Report) findings() map[string]finding {
 	return byID
 }
 
+// neverCalled starts the cause for a requirement whose cases do not use its method or control code.
+const neverCalled = "none of its cases calls "
+
 // judged is a requirement with what a run has found.
 type judged struct {
 	requirement
 	finding
 }
 
-// judge returns the applicable requirements. One has passed only if all its cases have.
+// judge returns the applicable requirements. One has passed only if all its cases have, and if
+// one of them has used the method or the control code of its section.
 func (r *Report) judge(all []requirement) (list []judged) {
 	byID := r.findings()
 	for _, c := range Cases() {
@@ -160,16 +166,27 @@ func (r *Report) judge(all []requirement) (list []judged) {
 			byID[c.ID()] = finding{verdictNotChecked, "a case did not run"}
 		}
 	}
+	calls := map[string]callSet{}
+	for _, x := range r.Results {
+		set := calls[x.Case.ID()]
+		set.add(x.calls)
+		calls[x.Case.ID()] = set
+	}
 	ids := slices.Sorted(maps.Keys(byID))
 	for _, q := range all {
 		j := judged{requirement: q}
 		if len(q.Cases) == 0 {
 			j.finding = finding{verdictNotChecked, q.Reason}
 		}
+		var used callSet
 		for _, id := range ids {
-			if f := byID[id]; f.Verdict > j.Verdict && slices.ContainsFunc(q.Cases, func(p string) bool { return matchesPattern(p, id) }) {
-				j.finding = f
+			if slices.ContainsFunc(q.Cases, func(p string) bool { return matchesPattern(p, id) }) {
+				j.finding = j.worse(byID[id])
+				used.add(calls[id])
 			}
+		}
+		if subject := used.missing(q.Section); j.Verdict == verdictPassed && subject != "" {
+			j.finding = finding{verdictNotChecked, neverCalled + subject}
 		}
 		if q.applicable() {
 			list = append(list, j)

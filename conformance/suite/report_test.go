@@ -7,6 +7,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"clusd/opnums/wire"
 )
 
 func sampleReport() *Report {
@@ -36,6 +38,31 @@ func TestJudge(t *testing.T) {
 	}
 	if got := r.judge([]requirement{{Reason: "too hard"}, {Reason: "not applicable: invisible"}}); len(got) != 1 || got[0].Verdict != verdictNotChecked {
 		t.Errorf("without cases: %+v", got)
+	}
+}
+
+// A requirement of a method or a control code passes only if one of its cases has used that.
+func TestJudgeNeedsCall(t *testing.T) {
+	var calls callSet
+	calls.record(3, &wire.ResourceControlIn{ControlCode: codeNamed(renewLeaseCode).number})
+	r := &Report{Results: []Result{{Case: Case{About: "Good", Name: "a"}, calls: calls}, {Case: Case{About: "Good", Name: "b"}}}}
+	for _, tt := range []struct{ section, cases, missing string }{
+		{"3.1.4.2.74", "Good: *", ""},
+		{"3.1.4.2.74", "Good: b", "ResourceControl"},
+		{"3.1.4.2.73", "Good: *", "NodeResourceControl"},
+		{"3.1.4.1.74", "Good: *", "ResourceControl"},
+		{"3.1.4.3.1.40", "Good: *", ""},
+		{"3.1.4.3.1.41", "Good: *", releaseLeaseCode},
+		{"3.1.4.3.1", "Good: b", ""},
+		{"3.1.1.2", "Good: b", ""},
+	} {
+		var want finding
+		if tt.missing != "" {
+			want = finding{verdictNotChecked, neverCalled + tt.missing}
+		}
+		if got := r.judge([]requirement{{Section: tt.section, Cases: []string{tt.cases}}})[0].finding; got != want {
+			t.Errorf("%s by %s: %+v, want %+v", tt.section, tt.cases, got, want)
+		}
 	}
 }
 
@@ -97,8 +124,8 @@ func TestErrataHaveTheirSources(t *testing.T) {
 			r.Results = append(r.Results, Result{Case: c})
 		}
 	}
-	if len(r.Results) != 6 {
-		t.Errorf("%d cases have an erratum, want 6", len(r.Results))
+	if len(r.Results) != 7 {
+		t.Errorf("%d cases have an erratum, want 7", len(r.Results))
 	}
 	wantInAllFormats(t, r, "start with an empty set", "3.1.4.2.10, which has both statements", "appends a name", "dnn-listener-configure",
 		"clusapi.h", "ne-clusapi-cluster_netinterface_state", "only where possible", "MS-CMRP] 3.1.1.1.4", "is such a resource", "cc783784")

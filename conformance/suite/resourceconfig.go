@@ -142,6 +142,11 @@ func possibleOwnerCases() []Case {
 			}
 		}
 		t.wantNoStart(r)
+		t.do(&wire.AddResourceNodeIn{Resource: r, Node: t.here()})
+		t.eventually("start on the added owner", func() bool {
+			_, _ = t.call(&wire.OnlineResourceIn{Resource: r}) // it may be starting by itself
+			return t.whereabouts(r).State == resOnline
+		})
 	})),
 		customCase("it runs only on possible owners", &wire.AddResourceNodeIn{}, func(t *T) {
 			to, g := t.elsewhere(), t.group()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -37,6 +38,7 @@ type runner struct {
 	names      atomic.Int64 // counter for unique names
 	outage     *outage      // nil until it has been observed
 	spareState *spareState  // nil without a spare node, or before it is stopped
+	restart    restartState
 
 	interfaceNumbering string // the source of the server's numbers for states of interfaces, once known
 }
@@ -136,8 +138,9 @@ func (r *runner) plan() (together, alone []job, late [phases][]job) {
 		}
 		both := c.both || len(c.codes) > 0 && c.Only != 2 && c.phase == anytime && !refused[c.opnum]
 		refused[c.opnum] = refused[c.opnum] || both && !c.both
+		overUDP := c.Kind != Control && c.Kind != Property && !c.tcpOnly
 		for _, d := range r.opts.Dialects {
-			if !slices.Contains(c.versions(), d.Version) || d.Syntax == ndr.NDR64 && !both || d.UDP && (c.Kind == Control || c.Kind == Property) {
+			if !slices.Contains(c.versions(), d.Version) || d.Syntax == ndr.NDR64 && !both || d.UDP && !overUDP {
 				continue
 			}
 			switch j := (job{&c, d}); {
@@ -153,13 +156,16 @@ func (r *runner) plan() (together, alone []job, late [phases][]job) {
 	return together, alone, late
 }
 
+// overTCP marks a case that does not run over UDP.
+func overTCP(c Case) Case { c.tcpOnly = true; return c }
+
 // execute runs jobs on a number of workers, numbered from first, and waits for them.
 func (r *runner) execute(ctx context.Context, jobs []job, first, workers int, results chan<- Result) {
 	queue := make(chan job)
 	var all sync.WaitGroup
 	for n := range workers {
 		all.Go(func() {
-			w := &worker{run: r, number: first + n, sessions: map[sessionKey]*Session{}, pools: map[*Session]*pool{}}
+			w := r.newWorker(first + n)
 			defer w.close()
 			for j := range queue {
 				if ctx.Err() == nil {
@@ -190,6 +196,10 @@ type worker struct {
 	number   int
 	sessions map[sessionKey]*Session
 	pools    map[*Session]*pool
+}
+
+func (r *runner) newWorker(number int) *worker {
+	return &worker{run: r, number: number, sessions: map[sessionKey]*Session{}, pools: map[*Session]*pool{}}
 }
 
 // pool holds the objects that the cases of a session share.
@@ -237,25 +247,57 @@ func (w *worker) drop(s *Session) {
 	}
 }
 
+// attempt is a job that has begun.
+type attempt struct {
+	job
+	t     *T
+	began time.Time
+}
+
 // execute runs a case and removes the objects that it created.
-func (w *worker) execute(ctx context.Context, j job) Result {
-	began := time.Now()
-	result := Result{Case: *j.c, Dialect: j.d}
-	s, err := w.session(ctx, w.run.target.Admin, j.d)
+func (w *worker) execute(ctx context.Context, j job) Result { return w.finish(ctx, w.begin(ctx, j)) }
+
+// begin runs a case. The objects that it has created stay until finish.
+func (w *worker) begin(ctx context.Context, j job) *attempt {
+	a := &attempt{j, &T{ctx: ctx, worker: w}, time.Now()}
+	w.perform(ctx, a, j.c.Run)
+	return a
+}
+
+// perform runs a part of a case on the worker's session.
+func (w *worker) perform(ctx context.Context, a *attempt, part func(*T)) {
+	t := a.t
+	s, err := w.session(ctx, w.run.target.Admin, a.d)
 	if err != nil {
-		result.Faults = []string{"connect: " + err.Error()}
-		return result
+		t.Errorf("connect: %v", err)
+		return
 	}
-	t := &T{Session: s, ctx: ctx, worker: w, known: map[any]object{}}
-	t.run(j.c)
+	for _, reused := range w.sessions {
+		clear(reused.sent)
+	}
+	t.Session, t.known, t.waiting = s, map[any]object{}, nil
+	t.run(&Case{Run: part})
+	t.collectCalls()
 	if len(t.faults) > 0 {
 		w.drop(s) // a call may still be outstanding
 	}
+}
+
+// collectCalls adds the requests that the sessions of the case have sent to t.calls.
+func (t *T) collectCalls() {
+	for _, s := range slices.AppendSeq(slices.Clone(t.waiting), maps.Values(t.worker.sessions)) {
+		t.calls.add(s.sent)
+	}
+}
+
+// finish removes the objects of a case, and returns its result.
+func (w *worker) finish(ctx context.Context, a *attempt) Result {
+	t := a.t
 	if err := w.clean(ctx, t); err != nil {
 		t.Errorf("clean up: %v", err)
 	}
-	result.Faults, result.Took = t.faults, time.Since(began)
-	result.Known = excuse(w.run.opts.Deviations, j.c.ID(), t.faults)
+	result := Result{Case: *a.c, Dialect: a.d, Faults: t.faults, Took: time.Since(a.began), calls: t.calls}
+	result.Known = excuse(w.run.opts.Deviations, a.c.ID(), t.faults)
 	if len(t.faults) == 0 { // a skip must not hide an earlier failure
 		result.Lacks, result.NotImplemented = t.lacks, t.unimplemented
 		result.WindowsNote = t.windowsNote

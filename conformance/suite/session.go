@@ -74,6 +74,7 @@ type Session struct {
 	timeout time.Duration
 	stub    []byte
 	early   map[uint32]answered // responses that arrived while waiting for another
+	sent    callSet             // the requests since the case began
 
 	second SecondClient // if set, it replaces rpc and the codec, and the session supports only call
 }
@@ -101,7 +102,7 @@ func dialInterface(ctx context.Context, target *Target, account Account, d Diale
 	if h, p, err := net.SplitHostPort(host); err == nil {
 		host, mapper = h, p
 	}
-	s := &Session{dialect: d, timeout: cmp.Or(target.Patience, timeout), early: map[uint32]answered{}}
+	s := &Session{dialect: d, timeout: target.timeout(), early: map[uint32]answered{}}
 	if d.UDP {
 		rpc, err := dialDatagrams(ctx, target, host, mapper, iface, account)
 		if err != nil {
@@ -171,6 +172,7 @@ func (s *Session) start(in any) (id uint32, err error) {
 	if s.stub, err = ndr.Append(s.stub[:0], s.dialect.format(), in); err != nil {
 		return 0, fmt.Errorf("encode: %w", err)
 	}
+	s.sent.record(s.dialect.Version, in)
 	return s.send(of(in).Opnum, s.stub)
 }
 

@@ -25,11 +25,13 @@ type Spare struct {
 type phase uint8
 
 const (
-	anytime     phase = iota
-	absent            // while a node is down
-	evicting          // next: a case may evict the spare node and join it again
-	evicted           // next: checks handles and events from before the eviction
-	afterOutage       // last: judges the answers of a node without a quorum
+	anytime         phase = iota
+	absent                // while a node is down
+	evicting              // next: a case may evict the spare node and join it again
+	evicted               // next: checks handles and events from before the eviction
+	afterOutage           // next: judges the answers of a node without a quorum
+	spanningRestart       // last: begins before a restart of the cluster, and ends after it
+	shuttingDown          // meanwhile: may shut the cluster down
 	phases
 )
 
@@ -55,7 +57,8 @@ type spareState struct {
 	renamed bool // a case has renamed the cluster
 }
 
-// executeLatePhases runs the cases that need the spare node to be stopped or evicted.
+// executeLatePhases runs the cases that need the spare node to be stopped or evicted, the
+// quorum to be lost, or the cluster to be restarted.
 func (r *runner) executeLatePhases(ctx context.Context, late *[phases][]job, results chan<- Result) (err error) {
 	goes := r.target.Spare != nil && len(slices.Concat(late[:afterOutage]...)) > 0
 	if goes {
@@ -79,7 +82,10 @@ func (r *runner) executeLatePhases(ctx context.Context, late *[phases][]job, res
 		err = r.observeOutage(context.WithoutCancel(ctx))
 	}
 	r.execute(ctx, late[afterOutage], 0, 1, results)
-	return err
+	if err != nil {
+		return err
+	}
+	return r.executeRestart(ctx, late[spanningRestart], late[shuttingDown], results)
 }
 
 // controlSpare calls Spare.Do and waits until the cluster reports the node as up (if wanted) or not
@@ -225,8 +231,13 @@ func spareCases() []Case {
 		name, o := t.spare()
 		node := t.node(name)
 		o.gone[t.dialect] = node
+		const deleted = 2
+		port := t.port()
+		t.do(&wire.AddNotifyNodeIn{Notify: port, Node: node, Filter: deleted, NotifyKey: notifyKey})
 		t.evictAndJoin(node)
+		t.told(port, deleted, name)
 	})
+	evictDown := in3(customCase("a node that is down", &wire.EvictNodeIn{}, evictsDownNode))
 	rename := customCase("while the name is offline", &wire.SetClusterNameIn{}, func(t *T) {
 		t.unnamed()
 		t.do(&wire.SetClusterNameIn{NewClusterName: otherName})
@@ -266,10 +277,36 @@ func spareCases() []Case {
 			}
 			t.was(o, times, &wire.Notification{NotifyKey: notifyKey, Data: want})
 			t.wantEventV1(o.Session, o.ones[e.about], &e, want.Name)
+			t.calls.add(o.sent)
 		}
 		after = append(after, c)
 	}
-	return slices.Concat(during(absent, rename, remove), during(evicting, append(drains, evict)...), during(evicted, after...))
+	return slices.Concat(during(absent, rename, remove), during(evicting, append(drains, evict, evictDown)...), during(evicted, after...))
+}
+
+// evictsDownNode stops and evicts the spare node, and brings it back whether or not it is evicted.
+func evictsDownNode(t *T) {
+	run := t.worker.run
+	name, _ := t.spare()
+	t.needsClusterCommand()
+	defer func() {
+		var err error
+		if _, open := t.call(&wire.OpenNodeIn{NodeName: name}); open == nil {
+			err = run.controlSpare(t.ctx, "start", true)
+		} else if err = run.target.Cluster(t.ctx, "wipe"); err == nil {
+			err = run.controlSpare(t.ctx, "join", true)
+		}
+		if err != nil {
+			t.Errorf("bring %s back: %v", name, err)
+		}
+	}()
+	if err := run.target.Spare.Do(t.ctx, "stop"); err != nil {
+		t.Fatalf("stop %s: %v", name, err)
+	}
+	node := t.node(name)
+	t.nodeBecomes(node, nodeDown)
+	t.do(&wire.EvictNodeIn{Node: node})
+	t.wants("evicted", &wire.OpenNodeIn{NodeName: name}, Status(5042))
 }
 
 // spareEvents returns the events caused by stopping, evicting and rejoining the spare node. Their

@@ -65,6 +65,7 @@ type Case struct {
 	phase   phase
 	opnum   int      // of a method
 	both    bool     // also runs in NDR64
+	tcpOnly bool     // makes too many calls to repeat them over UDP
 	codes   []Status // status codes that the case accepts from the method
 	erratum erratum  // zero for most cases
 }
@@ -76,7 +77,7 @@ func (c *Case) ID() string { return c.About + ": " + c.Name }
 func Cases() []Case {
 	all := slices.Concat(clusterCases(), resourceCases(), dependencyCases(), typeCases(), keyCases(), batchCases(), groupCases(), moveCases(),
 		nodeCases(), networkCases(), setCases(), portCases(), orderCases(), refusalCases(), controlMethodCases(), controlCases(), spareCases(), propertyCases(), notifyCases(), sequenceCases(), methodCases(),
-		runtimeCases(), outageCases(), codecCases())
+		runtimeCases(), outageCases(), restartCases(), witnessCases(), networkFaultCases(), codecCases())
 	slices.SortStableFunc(all, func(a, b Case) int { return compareCases(&a, &b) })
 	return all
 }

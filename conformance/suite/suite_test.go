@@ -23,14 +23,14 @@ func TestCases(t *testing.T) {
 	}
 }
 
-// TestEventsOfVersion1 checks that every version 1 event has a case, except the quorum event.
+// TestEventsOfVersion1 checks that every version 1 event has a case.
 func TestEventsOfVersion1(t *testing.T) {
 	const (
 		notTold   = registryBelow | 0x20000000 | 0x80000000 // filter flags and client-side events
-		elsewhere = reconnected | 0x10000000                // flood has the first
+		elsewhere = reconnected                             // flood has it
 	)
 	missing := ^uint32(notTold | elsewhere)
-	for _, e := range slices.Concat(objectEvents(), groupEvents(), adapterEvents(), spareEvents()) {
+	for _, e := range slices.Concat(objectEvents(), groupEvents(), adapterEvents(), quorumEvents(), spareEvents()) {
 		missing &^= e.one
 	}
 	if missing != 0 {

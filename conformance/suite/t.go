@@ -24,6 +24,8 @@ type T struct {
 	unimplemented bool       // lacks is a function of the server
 	windowsNote   string     // the source which says that Windows lacks the function too
 	waiting       []*Session // additional sessions, closed when the case ends
+	calls         callSet    // the requests by which the case judges the server
+	afterRestart  func(*T)   // the rest of a case that spans a restart of the cluster
 }
 
 // object identifies the object behind a handle.

@@ -64,11 +64,16 @@ func (t *T) bareNetworkName(g wire.HGroup) wire.HRes {
 	return r
 }
 
-// disk returns Target.Disk, online on the node under test. The case must be Alone. When it ends,
-// the disk leaves maintenance mode and gets its group, owner and state back.
+// disk borrows Target.Disk. The case must be Alone.
 func (t *T) disk() wire.HRes {
 	name := t.worker.run.target.Disk
 	t.need(name != "", "an expendable disk")
+	return t.borrowDisk(name)
+}
+
+// borrowDisk returns a disk, online on the node under test. When the case ends, the disk leaves
+// maintenance mode and gets its group, owner and state back.
+func (t *T) borrowDisk(name string) wire.HRes {
 	r := t.resourceCalled(name)
 	was := t.whereabouts(r)
 	t.cleanup(func(s *Session) error {
