@@ -54,9 +54,12 @@ func (d *Cluster) configText(dir string, i int, addr netip.Addr) string {
 	if d.SMB {
 		smb = config.SMBOn
 	}
-	udp := ""
+	clients, metrics, udp := "127.0.0.0/8", addr.String(), ""
+	if d.offer != nil { // the metrics need no logon, so they stay off the network
+		clients, metrics = d.offer.network.Subnet().String(), DefaultAddress
+	}
 	if d.Version2 {
-		udp = "127.0.0.0/8"
+		udp = clients
 	}
 	text := fmt.Sprintf(`# made by clusd dev
 dir: %q
@@ -77,7 +80,10 @@ metrics:
 log:
   format: console
 `, dir, i, addr, d.portLine("port", peerPort)+d.portLine("gossip_port", gossipPort), d.portLine("port", rpcPort),
-		d.mapperPort(addr), d.Version2, smb, udp, d.port(consolePort), addr, d.port(metricsPort))
+		d.mapperPort(addr), d.Version2, smb, udp, d.port(consolePort), metrics, d.port(metricsPort))
+	if d.offer != nil { // the machine's keytab would admit the users of its domain
+		text += "auth:\n  policy: " + config.PolicyLocal + "\n"
+	}
 	if d.TypesDir != "" || d.OCFDir != "" || d.FenceDir != "" {
 		text += "resources:\n"
 	}

@@ -39,7 +39,8 @@ type Demo struct {
 	AddrGiven  bool // --addr was given
 	NodesGiven bool // --nodes was given
 
-	hello     netip.AddrPort // of the service, on the address of the first node
+	first     netip.Addr // of the first node
+	hello     helloClient
 	narrator  narrator
 	followers sync.WaitGroup
 }
@@ -55,17 +56,43 @@ func (d *Demo) Run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	defer steps.Close()
-	d.Addr = addr.String()
 	if d.Dir == "" { // a kept cluster needs the same ports in each run
 		d.avoidUsedPorts(addr)
 	} else if !d.NodesGiven && node.HasDatabase(&config.Config{Dir: d.nodeDir(1)}) {
 		d.Nodes = 1 // start its members, and add none
 	}
-	d.hello = netip.AddrPortFrom(addr, d.port(helloPort))
-	if err = tryPort(addr, d.hello.Port()); err != nil {
+	if err = tryPort(addr, d.port(helloPort)); err != nil {
 		return exit.Errorf(exit.InUse, "open the service's port: %w", err)
 	}
-	d.narrator.out = out
+	d.hello = newHelloClient(&d.Cluster, netip.AddrPortFrom(addr, d.port(helloPort)))
+	return d.runOn(ctx, out, addr, steps)
+}
+
+// RunOnNetwork is like Run, but offers the cluster to this machine's network on the given addresses.
+func (d *Demo) RunOnNetwork(ctx context.Context, out io.Writer, addresses string) (err error) {
+	if _, err = d.check(); err != nil {
+		return err
+	}
+	if d.offer, err = openOffer(ctx, addresses, d.Nodes); err != nil {
+		if ctx.Err() != nil {
+			return nil
+		}
+		return fmt.Errorf("--network: %w", err)
+	}
+	defer func() { err = errors.Join(err, d.offer.network.Close()) }()
+	d.SMB, d.AddrGiven = true, true
+	steps, addr, err := d.claimAddress(d.offer.nodes[0])
+	if err != nil {
+		return err
+	}
+	defer steps.Close()
+	d.hello = newHelloClient(&d.Cluster, netip.AddrPortFrom(netip.MustParseAddr(DefaultAddress), helloPort))
+	return d.runOn(ctx, out, addr, steps)
+}
+
+// runOn runs the demo with its first node on an address.
+func (d *Demo) runOn(ctx context.Context, out io.Writer, addr netip.Addr, steps net.Listener) error {
+	d.first, d.Addr, d.narrator.out = addr, addr.String(), out
 	return d.run(ctx, out, addr, func() error {
 		defer d.forgetKilled(context.WithoutCancel(ctx))
 		return d.play(ctx, out, steps)
@@ -107,15 +134,20 @@ func (d *Demo) play(ctx context.Context, out io.Writer, steps net.Listener) erro
 		o.dirs = append(o.dirs, p.dir)
 	}
 	answer, err := d.startService(ctx, o)
+	if err != nil {
+		err = fmt.Errorf("start the demo's service: %w", err)
+	} else if d.offer != nil {
+		err = d.offer.prepare(ctx, o)
+	}
 	if ctx.Err() != nil {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("start the demo's service: %w", err)
+		return err
 	}
 	facts := o.facts(ctx)
 	d.printSteps(out)
-	d.printReady(out, d.hello.Addr())
+	d.printReady(out, d.first)
 	fmt.Fprintln(out)
 	d.narrator.say("service: %q", answer)
 	d.followers.Go(func() { d.narrator.followCluster(ctx, o, facts) })
@@ -139,7 +171,7 @@ func (d *Demo) play(ctx context.Context, out io.Writer, steps net.Listener) erro
 // startService deploys the service and returns its first answer.
 func (d *Demo) startService(ctx context.Context, o *observer) (string, error) {
 	err := retry(ctx, startTimeout, func() error {
-		return o.call(ctx, func(c *client.Client) error { return deployHello(c, d.hello) })
+		return o.call(ctx, func(c *client.Client) error { return deployHello(c, d.hello.at) })
 	})
 	if err != nil {
 		return "", err
@@ -179,11 +211,15 @@ func (d *Demo) printSteps(out io.Writer) {
 		}
 		return line
 	}
-	d.printAccount(out, d.hello.Addr())
+	d.printAccount(out, d.first)
 	if port := d.ready[0][node.NotifyHTTP]; port != "" {
 		fmt.Fprintf(out, "The console is at https://%s:%s/, and on each other node.\n", d.Addr, port)
 	}
-	fmt.Fprintf(out, `A service at %s answers with the name of its node. In another terminal:
+	service := "A service at " + helloURL(d.hello.at)
+	if d.offer != nil { // it is on a node's own loopback interface
+		service = "The service in the group " + helloGroup
+	}
+	fmt.Fprintf(out, `%s answers with the name of its node. In another terminal:
 
   Ask the service:      %s
   Kill its node:        %s
@@ -192,16 +228,19 @@ func (d *Demo) printSteps(out io.Writer) {
 To manage the cluster:
 
 %s
-`, helloURL(d.hello), command(Ask), command(Kill), command(Revive), d.clusctlExample())
+`, service, command(Ask), command(Kill), command(Revive), d.clusctlExample())
 	if d.Nodes < SafeNodes {
 		fmt.Fprintln(out, "\nWith fewer than three nodes, the loss of one can stop the cluster.")
+	}
+	if d.offer != nil {
+		d.offer.printWindowsSteps(out, &d.Cluster)
 	}
 }
 
 // ask returns the service's answer. It waits for one, as any client must during a failover.
 func (d *Demo) ask(ctx context.Context, timeout time.Duration) (answer string, err error) {
 	err = retry(ctx, timeout, func() error {
-		answer, err = askHello(ctx, d.hello)
+		answer, err = d.hello.ask(ctx)
 		return err
 	})
 	return answer, err
@@ -224,7 +263,7 @@ func (d *Demo) kill(ctx context.Context) (string, error) {
 	<-p.done
 	// The service outlives its node for a moment, until the node's guardian has stopped it.
 	return "Killed " + p.name() + ".", retry(ctx, failoverTimeout, func() error {
-		if now, _ := askHello(ctx, d.hello); now == answer {
+		if now, _ := d.hello.ask(ctx); now == answer {
 			return fmt.Errorf("%s was killed, but its service still answers", p.name())
 		}
 		return nil
@@ -239,7 +278,11 @@ func (d *Demo) revive(ctx context.Context) (string, error) {
 		if !old.ended() {
 			continue
 		}
-		p, err := startProcess(filepath.Join(old.dir, "clusd.yaml"))
+		var p *process
+		err := d.onNode(i, func() (failed error) {
+			p, failed = startProcess(filepath.Join(old.dir, "clusd.yaml"))
+			return failed
+		})
 		if err != nil {
 			return "", err
 		}
@@ -270,7 +313,7 @@ func (d *Demo) revive(ctx context.Context) (string, error) {
 		return "", err
 	}
 	// Without port 135, the endpoint mapper has a new port after each start.
-	return strings.Join(lines, "\n"), d.renewProfiles(d.hello.Addr())
+	return strings.Join(lines, "\n"), d.renewProfiles(d.first)
 }
 
 // retry calls fn until it succeeds, the timeout passes or ctx is done. It returns fn's last error.

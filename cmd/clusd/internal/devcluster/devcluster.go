@@ -48,6 +48,7 @@ type Cluster struct {
 	IdentityGiven bool // --cluster or --persona was given
 	temporary     bool // remove Dir on exit
 
+	offer         *offer            // nil on loopback
 	moved         map[uint16]uint16 // replacements for standard ports that are in use
 	forgetProfile func()            // removes the user's default profile
 
@@ -119,12 +120,12 @@ func (d *Cluster) start(ctx context.Context, addr netip.Addr) error {
 	}
 	var configs []*config.Config
 	for i := range d.Nodes {
-		c, path, err := d.prepareNode(i+1, addr)
+		c, path, err := d.prepareNode(i+1, d.nodeAddress(addr, i))
 		if err != nil {
 			return err
 		}
 		configs = append(configs, c)
-		if addr = addr.Next(); i > 0 && !node.HasDatabase(c) {
+		if i > 0 && !node.HasDatabase(c) {
 			continue
 		}
 		if err := d.startNode(path); err != nil {
@@ -145,7 +146,12 @@ func (d *Cluster) start(ctx context.Context, addr netip.Addr) error {
 		if err != nil {
 			return err
 		}
-		if _, err := node.Join(ctx, c, configs[0].PeerListen(), node.JoinOptions{Token: token}); err != nil {
+		err = d.onNode(len(d.running), func() error {
+			first := netip.AddrPortFrom(configs[0].NodeAddress, configs[0].NodePort)
+			_, failed := node.Join(ctx, c, first.String(), node.JoinOptions{Token: token})
+			return failed
+		})
+		if err != nil {
 			return err
 		}
 		if err := d.setAccount(c); err != nil {
@@ -178,11 +184,32 @@ func awaitUpgrade(ctx context.Context, c *config.Config) error {
 }
 
 func (d *Cluster) startNode(configPath string) error {
-	n, err := startProcess(configPath)
-	if err == nil {
-		d.running = append(d.running, n)
+	return d.onNode(len(d.running), func() error {
+		n, err := startProcess(configPath)
+		if err == nil {
+			d.running = append(d.running, n)
+		}
+		return err
+	})
+}
+
+// onNode calls fn in the network namespace of a node, counted from 0.
+func (d *Cluster) onNode(i int, fn func() error) error {
+	if d.offer == nil {
+		return fn()
 	}
-	return err
+	return d.offer.network.OnNode(i, fn)
+}
+
+// nodeAddress returns the address of a node, counted from 0.
+func (d *Cluster) nodeAddress(first netip.Addr, i int) netip.Addr {
+	if d.offer != nil {
+		return d.offer.nodes[i]
+	}
+	for range i {
+		first = first.Next()
+	}
+	return first
 }
 
 // waitReady waits until each running node has reported readiness.
@@ -210,12 +237,13 @@ func (d *Cluster) stop() error {
 
 // check validates the flags and returns the address of the first node.
 func (d *Cluster) check() (netip.Addr, error) {
-	addr, err := parseAddr(d.Addr)
+	addr, err := netip.ParseAddr(d.Addr)
+	isLoopback := err == nil && addr.Is4() && addr.IsLoopback()
 	switch {
 	case d.Nodes < 1 || d.Nodes > maxNodes:
 		return addr, exit.Errorf(exit.Usage, "--nodes: %d is not allowed; allowed: 1 to %d", d.Nodes, maxNodes)
-	case err != nil:
-		return addr, err
+	case !isLoopback:
+		return addr, exit.Errorf(exit.Usage, "--addr: %q is not allowed; allowed: a loopback address, 127.0.0.1 to 127.255.255.254", d.Addr)
 	case d.User == "":
 		return addr, exit.Errorf(exit.Usage, "--user: an empty name is not allowed")
 	}
@@ -232,15 +260,6 @@ func (d *Cluster) check() (netip.Addr, error) {
 	}
 	if d.Password == "" {
 		d.Password = rand.Text()[:16]
-	}
-	return addr, nil
-}
-
-// parseAddr parses the value of --addr.
-func parseAddr(text string) (netip.Addr, error) {
-	addr, err := netip.ParseAddr(text)
-	if err != nil || !addr.Is4() || !addr.IsLoopback() {
-		return addr, exit.Errorf(exit.Usage, "--addr: %q is not allowed; allowed: a loopback address, 127.0.0.1 to 127.255.255.254", text)
 	}
 	return addr, nil
 }
@@ -284,7 +303,11 @@ func (d *Cluster) prepareNode(i int, addr netip.Addr) (*config.Config, string, e
 	case node.HasDatabase(c):
 		return nil, "", exit.Errorf(exit.Usage, "--dir: %s holds a cluster already: leave out --cluster and --persona, or name another directory", d.Dir)
 	}
-	if err := node.Form(c, d.Name, "", timing.Fast, d.Persona); err != nil {
+	access := ""
+	if d.offer != nil {
+		access = netip.PrefixFrom(d.offer.cluster, d.offer.network.Subnet().Bits()).String()
+	}
+	if err := d.onNode(0, func() error { return node.Form(c, d.Name, access, timing.Fast, d.Persona) }); err != nil {
 		return nil, "", err
 	}
 	return c, path, d.setAccount(c)
@@ -366,10 +389,7 @@ func (d *Cluster) printReady(out io.Writer, addr netip.Addr) {
 	ready := d.ready[0]
 	fmt.Fprintln(out)
 	for i, r := range d.ready[1:] {
-		a := addr
-		for range i + 1 {
-			a = a.Next()
-		}
+		a := d.nodeAddress(addr, i+1)
 		fmt.Fprintf(out, "NODE node=NODE%d address=%s epm=%s rpc=%s %sdir=%s\n",
 			i+2, a, r[node.NotifyEPM], r[node.NotifyRPC], consoleField(a, r), d.running[i+1].dir)
 	}

@@ -61,16 +61,40 @@ func ServeHello(ctx context.Context, address string) error {
 
 func helloURL(at netip.AddrPort) string { return "http://" + at.String() + "/" }
 
-// askHello returns the service's answer.
-func askHello(ctx context.Context, at netip.AddrPort) (string, error) {
+// helloClient asks the demo's service.
+type helloClient struct {
+	at        netip.AddrPort
+	transport http.RoundTripper
+}
+
+// newHelloClient returns a client for the service of a cluster. Nodes with network namespaces have
+// separate loopback interfaces, so it tries each of them.
+func newHelloClient(d *Cluster, at netip.AddrPort) helloClient {
+	if d.offer == nil {
+		return helloClient{at, http.DefaultTransport}
+	}
+	dial := func(context.Context, string, string) (conn net.Conn, err error) {
+		for i := 0; i < len(d.offer.nodes) && conn == nil; i++ {
+			err = d.onNode(i, func() (failed error) {
+				conn, failed = net.DialTimeout("tcp", at.String(), requestTimeout)
+				return failed
+			})
+		}
+		return conn, err
+	}
+	return helloClient{at, &http.Transport{DialContext: dial}}
+}
+
+// ask returns the service's answer.
+func (h helloClient) ask(ctx context.Context) (string, error) {
 	const maxAnswerBytes = 64
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, helloURL(at), nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, helloURL(h.at), nil)
 	if err != nil {
 		return "", err
 	}
-	resp, err := http.DefaultTransport.RoundTrip(req)
+	resp, err := h.transport.RoundTrip(req)
 	if err != nil {
 		return "", fmt.Errorf("the service does not answer: %w", err)
 	}
@@ -81,7 +105,7 @@ func askHello(ctx context.Context, at netip.AddrPort) (string, error) {
 	}
 	answer := strings.TrimSpace(string(text))
 	if !strings.HasPrefix(answer, greeting) {
-		return "", fmt.Errorf("another program answers on %s", at)
+		return "", fmt.Errorf("another program answers on %s", h.at)
 	}
 	return answer, nil
 }

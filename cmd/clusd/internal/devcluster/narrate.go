@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -57,9 +56,9 @@ func (n *narrator) followCluster(ctx context.Context, o *observer, known []strin
 }
 
 // followService reports each change from the service's last answer, until ctx is done.
-func (n *narrator) followService(ctx context.Context, at netip.AddrPort, last string) {
+func (n *narrator) followService(ctx context.Context, hello helloClient, last string) {
 	for answered := time.Now(); pause(ctx); {
-		answer, err := askHello(ctx, at)
+		answer, err := hello.ask(ctx)
 		switch {
 		case ctx.Err() != nil, answer == last:
 		case err != nil:

@@ -42,13 +42,12 @@ func (d *Cluster) writeProfiles(addr netip.Addr) (forget func(), err error) {
 		User     string   `json:"user"`
 		Password string   `json:"password"`
 	}{User: d.User, Password: d.Password}
-	for _, r := range d.ready {
-		host := addr.String()
+	for i, r := range d.ready {
+		host := d.nodeAddress(addr, i).String()
 		if r[node.NotifyEPM] != "135" {
 			host = net.JoinHostPort(host, r[node.NotifyEPM])
 		}
 		p.Hosts = append(p.Hosts, host)
-		addr = addr.Next()
 	}
 	text, err := yamltext.Marshal(p)
 	if err != nil {

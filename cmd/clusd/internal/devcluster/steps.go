@@ -37,9 +37,9 @@ func stepSocket(addr netip.Addr) string { return "@clusd-demo-" + addr.String() 
 
 // Send has the demo on an address carry out the step, and returns its report.
 func (s Step) Send(ctx context.Context, address string) (string, error) {
-	addr, err := parseAddr(address)
-	if err != nil {
-		return "", err
+	addr, err := netip.ParseAddr(address)
+	if err != nil || !addr.Is4() {
+		return "", exit.Errorf(exit.Usage, "--addr: %q is not allowed; allowed: the IPv4 address of the demo's first node", address)
 	}
 	conn, err := net.Dial("unix", stepSocket(addr))
 	if err != nil {
