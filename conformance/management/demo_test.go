@@ -5,6 +5,7 @@ package management
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -13,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,6 +26,7 @@ import (
 	"github.com/oiweiwei/go-msrpc/ssp/gssapi"
 
 	"clusd/conformance/nodes"
+	"clusd/internal/api/recording"
 	"clusd/internal/testkit/need"
 	"clusd/internal/testkit/testnode"
 )
@@ -205,7 +208,6 @@ func TestNetworkDemo(t *testing.T) {
 		}))
 	}
 	d.start(t, "--network", "10.79.0.100,10.79.0.110-112,10.79.0.120")
-	t.Log(testnode.ReadFile(t, d.output))
 	t.Run("samba", d.testSamba)
 	t.Run("impacket", d.testImpacket)
 	t.Run("pywinrm", d.testWinRM)
@@ -298,6 +300,25 @@ func (d *networkDemo) testNetwork(t *testing.T) {
 func (d *networkDemo) testMachine(t *testing.T) {
 	wantOutput(t, d.runPrinted(t, `(export CLUSCTL_.*\n.* status)`), "DEMO", "NODE3")
 	t.Log(d.runPrinted(t, `(export CLUSCTL_.*\n.*) status`, "windows", "check"))
+	file := filepath.Join(t.TempDir(), "report.json")
+	d.runPrinted(t, `sudo (.* windows report)`, file)
+	var report recording.Report
+	succeed(t, json.Unmarshal([]byte(testnode.ReadFile(t, file)), &report))
+	if report.Readiness == nil || len(report.Problems) > 0 {
+		t.Errorf("the report is incomplete: %q", report.Problems)
+	}
+	ofRPCClient := func(c recording.Call) bool {
+		return strings.HasPrefix(c.Client, nodes.ClientAddress(0).String()) && strings.HasSuffix(c.Method, "GetClusterName")
+	}
+	if !slices.ContainsFunc(report.Calls, ofRPCClient) {
+		t.Errorf("the client's call is not among the %d that were recorded", len(report.Calls))
+	}
+	isLocalPoll := func(c recording.Call) bool {
+		return !strings.HasPrefix(c.Client, "10.79.0.") && strings.HasSuffix(c.Method, "GetGroupState")
+	}
+	if slices.ContainsFunc(report.Calls, isLocalPoll) {
+		t.Error("the demo's own questions fill the recording")
+	}
 	out, _ := d.onMachine(nodes.Clusd() + " demo --nodes 1 --network 10.79.0.130,10.79.0.120")
 	wantOutput(t, out, "10.79.0.120 has a route already")
 }

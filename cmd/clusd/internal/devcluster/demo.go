@@ -145,12 +145,18 @@ func (d *Demo) play(ctx context.Context, out io.Writer, steps net.Listener) erro
 	if err != nil {
 		return err
 	}
-	facts := o.facts(ctx)
+	var facts []string
+	narrateCluster := d.offer == nil // on the network, its questions would fill the recording
+	if narrateCluster {
+		facts = o.facts(ctx)
+	}
 	d.printSteps(out)
 	d.printReady(out, d.first)
 	fmt.Fprintln(out)
 	d.narrator.say("service: %q", answer)
-	d.followers.Go(func() { d.narrator.followCluster(ctx, o, facts) })
+	if narrateCluster {
+		d.followers.Go(func() { d.narrator.followCluster(ctx, o, facts) })
+	}
 	d.followers.Go(func() { d.narrator.followService(ctx, d.hello, answer) })
 	for _, p := range d.running {
 		d.followers.Go(func() { d.narrator.followProcess(ctx, p) })

@@ -14,7 +14,11 @@ import (
 	"clusd/cmd/clusd/internal/devcluster/lan"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/smb"
+	"clusd/internal/api/recording"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/host/dnsdomain"
 	"clusd/opnums/client"
+	"clusd/opnums/proplist"
 )
 
 // offer is the part of a demo that offers its cluster to the machine's network.
@@ -56,9 +60,9 @@ func openOffer(ctx context.Context, addresses string, nodes int) (*offer, error)
 	return o, err
 }
 
-// prepare returns when Windows' tools can use the running cluster.
+// prepare returns when Windows' tools can use the running cluster, and their calls are recorded.
 func (o *offer) prepare(ctx context.Context, cluster *observer) error {
-	err := retry(ctx, startTimeout, func() error { return cluster.call(ctx, o.readName) })
+	err := retry(ctx, startTimeout, func() error { return cluster.call(ctx, o.setUpName) })
 	if err != nil {
 		return fmt.Errorf("bring the cluster's name online on %s: %w", o.cluster, err)
 	}
@@ -68,11 +72,21 @@ func (o *offer) prepare(ctx context.Context, cluster *observer) error {
 	if err = o.shareScript(cluster.dirs); err != nil {
 		return fmt.Errorf("share %s: %w", testScript, err)
 	}
+	err = retry(ctx, startTimeout, func() error {
+		return cluster.call(ctx, func(c *client.Client) error {
+			_, failed := ops.StartRecording(c, recording.MaxDuration)
+			return failed
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("start the recording: %w", err)
+	}
 	return nil
 }
 
-// readName sets the suffix. It fails unless the cluster's name is online.
-func (o *offer) readName(c *client.Client) error {
+// setUpName gives the cluster's name a suffix. It fails unless the name is online. In the machine's
+// DNS domain, the full names could hide real machines from the client.
+func (o *offer) setUpName(c *client.Client) error {
 	const getFQDN = 0x3d // CLUSCTL_CLUSTER_GET_FQDN, [MS-CMRP] 3.1.4.3.7.2
 	err := c.With(client.Groups, "Cluster Group", func(g *client.Object) error {
 		state, _, failed := g.State()
@@ -82,6 +96,14 @@ func (o *offer) readName(c *client.Client) error {
 		return failed
 	})
 	if err != nil {
+		return err
+	}
+	zone := client.Property{Name: "DnsZone", Private: true, Syntax: proplist.SyntaxSZ}
+	if err = zone.SetText(dnsdomain.Fallback); err != nil {
+		return err
+	}
+	err = c.With(client.Resources, "Cluster Name", func(r *client.Object) error { return r.SetProperties([]client.Property{zone}) })
+	if err != nil && !errors.Is(err, client.Later) {
 		return err
 	}
 	name, err := c.Cluster().Text(getFQDN)

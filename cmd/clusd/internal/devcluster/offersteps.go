@@ -16,10 +16,7 @@ func (o *offer) printWindowsSteps(out io.Writer, d *Cluster) {
 	cluster := d.ready[0][node.NotifyCluster]
 	var lines, names []string
 	add := func(addr netip.Addr, name string) {
-		own := []string{name}
-		if o.suffix != "" {
-			own = []string{name + "." + o.suffix, name}
-		}
+		own := []string{name + "." + o.suffix, name}
 		lines, names = append(lines, addr.String()+" "+strings.Join(own, " ")), append(names, own...)
 	}
 	add(o.cluster, cluster)
@@ -39,7 +36,7 @@ This adds the lines, and lets WinRM log on to these names:
 
 This asks for the password, and opens a window whose programs log on to the cluster, such as cluadmin.msc.
 %s
-Before you end the demo, collect the report here:
+The clients' calls are being recorded. Before you end the demo, collect the report here:
 
   sudo CLUSCTL_PROFILE=%s %s windows report
 `, strings.Join(lines, "\n  "), strings.Join(lines, "','"), strings.Join(names, ","), o.logonStep(cluster, d),
