@@ -33,7 +33,7 @@ func (m *mapping) compareAnswers(want, got *recording.Call) []string {
 		return nil
 	}
 	c := comparison{mapping: m}
-	c.values("out", decode(want.Out), decode(got.Out))
+	c.values("out", joinIDs(decode(want.Out)), joinIDs(decode(got.Out)))
 	return c.differences
 }
 
@@ -52,6 +52,26 @@ func decode(data json.RawMessage) (v any) {
 		return nil
 	}
 	return v
+}
+
+// joinIDs moves the IDs of an answer with parallel lists into the list of names. Two clusters list
+// their objects in different orders, so only the names can pair the IDs.
+func joinIDs(answer any) any {
+	out, _ := answer.(map[string]any)
+	idList, _ := out["IDEnum"].(map[string]any)
+	nameList, _ := out["NameEnum"].(map[string]any)
+	ids, _ := idList["Entries"].([]any)
+	names, _ := nameList["Entries"].([]any)
+	if len(ids) != len(names) {
+		return answer
+	}
+	for i := range names {
+		if entry, ok := names[i].(map[string]any); ok {
+			entry["ID"] = ids[i]
+		}
+	}
+	delete(idList, "Entries")
+	return answer
 }
 
 func (c *comparison) differ(path string, want, got any) {

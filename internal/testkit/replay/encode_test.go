@@ -82,6 +82,10 @@ func TestCompareAnswers(t *testing.T) {
 	}{
 		{`{"ID":"` + recordedID + `","H":"handle:1","StateSequence":1}`, `{"ID":"` + liveID + `","H":"handle:2","StateSequence":2}`, nil},
 		{`{"ID":"` + recordedID + `"}`, `{"ID":"` + recordedID + `"}`, []string{`out.ID is "` + recordedID + `", recorded "` + recordedID + `"`}},
+		{
+			`{"IDEnum":{"Entries":[{"Name":"1"},{"Name":"2"}]},"NameEnum":{"Entries":[{"Name":"a"},{"Name":"b"}]}}`,
+			`{"IDEnum":{"Entries":[{"Name":"2"},{"Name":"1"}]},"NameEnum":{"Entries":[{"Name":"b"},{"Name":"a"}]}}`, nil,
+		},
 		{`{"H":"handle:1"}`, `{"H":null}`, []string{`out.H is null, recorded "handle:1"`}},
 		{`{"N":18446744073709551615}`, `{"N":18446744073709551614}`, []string{"out.N is 18446744073709551614, recorded 18446744073709551615"}},
 		{`{"Entries":[{"Name":"a"},{"Name":"b"}]}`, `{"Entries":[{"Name":"b"},{"Name":"a"}]}`, nil},

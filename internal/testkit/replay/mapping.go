@@ -32,8 +32,9 @@ func (m *mapping) addName(recorded, live string) {
 
 // text returns a recorded text with the target's name and IDs.
 func (m *mapping) text(recorded string) string {
-	if live, ok := m.names[strings.ToLower(recorded)]; ok {
-		return live
+	label, _, _ := strings.Cut(recorded, ".") // a full name keeps its suffix
+	if live, ok := m.names[strings.ToLower(label)]; ok {
+		return live + recorded[len(label):]
 	}
 	return guid.ReplaceAllStringFunc(recorded, func(id string) string {
 		if live, ok := m.ids[strings.ToLower(id)]; ok {
