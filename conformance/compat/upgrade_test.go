@@ -76,6 +76,10 @@ func upgradeCluster(t *testing.T, r release, leaderFirst bool, upgrade func(*app
 			}
 		}
 
+		if r == latestRelease() && len(old) == 2 {
+			recordBeside(t, c, n, old)
+		}
+
 		for _, to := range c.Nodes {
 			app.moveTo(t, to)
 		}
