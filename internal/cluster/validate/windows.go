@@ -89,7 +89,7 @@ func checkSMB(f *Facts, out *findings) string {
 	for n, w := range f.windowsNodes {
 		switch {
 		case w.SambaMissing:
-			out.fail(n.Name, "Install the package samba, disable its service smbd, and run clusd reload.",
+			out.fail(n.Name, "Install the packages samba and libnss-wrapper, disable the service smbd, and run clusd reload.",
 				"%s serves no SMB, because Samba is not installed. %s", n.Name, consequence)
 		case w.SMBOff:
 			out.fail(n.Name, "Set windows.smb to auto in its clusd.yaml, and run clusd reload.",

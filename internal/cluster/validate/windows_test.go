@@ -58,7 +58,7 @@ func TestEachObstacleForWindowsIsFound(t *testing.T) {
 		{"management", report.Error, "windows.management", func(_ *Facts, _ *Node, w *WindowsNode) { w.Management = false }},
 		{"management", report.Warning, "N1 is down", func(_ *Facts, n *Node, _ *WindowsNode) { *n = Node{Name: n.Name} }},
 		{"management", report.Warning, "lacks the probe", func(_ *Facts, n *Node, _ *WindowsNode) { n.Windows = Result[WindowsNode]{Err: "lacks the probe"} }},
-		{"smb", report.Error, "Install the package samba", func(_ *Facts, _ *Node, w *WindowsNode) { w.SMBServed, w.SambaMissing = false, true }},
+		{"smb", report.Error, "Install the packages samba", func(_ *Facts, _ *Node, w *WindowsNode) { w.SMBServed, w.SambaMissing = false, true }},
 		{"smb", report.Error, "windows.smb is off", func(_ *Facts, _ *Node, w *WindowsNode) { w.SMBServed, w.SMBOff = false, true }},
 		{"smb", report.Error, "in use", func(_ *Facts, _ *Node, w *WindowsNode) { w.SMBProblems = []string{"port 445 is in use"} }},
 		{"smb", report.Error, "N1 serves no SMB.", func(_ *Facts, _ *Node, w *WindowsNode) { w.SMBServed = false }},
