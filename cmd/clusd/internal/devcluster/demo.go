@@ -284,11 +284,7 @@ func (d *Demo) revive(ctx context.Context) (string, error) {
 		if !old.ended() {
 			continue
 		}
-		var p *process
-		err := d.onNode(i, func() (failed error) {
-			p, failed = startProcess(filepath.Join(old.dir, "clusd.yaml"))
-			return failed
-		})
+		p, err := d.launch(i, filepath.Join(old.dir, "clusd.yaml"))
 		if err != nil {
 			return "", err
 		}

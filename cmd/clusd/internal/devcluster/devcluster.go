@@ -184,13 +184,24 @@ func awaitUpgrade(ctx context.Context, c *config.Config) error {
 }
 
 func (d *Cluster) startNode(configPath string) error {
-	return d.onNode(len(d.running), func() error {
-		n, err := startProcess(configPath)
-		if err == nil {
-			d.running = append(d.running, n)
-		}
-		return err
+	n, err := d.launch(len(d.running), configPath)
+	if err == nil {
+		d.running = append(d.running, n)
+	}
+	return err
+}
+
+// launch starts the process of a node, counted from 0.
+func (d *Cluster) launch(i int, configPath string) (p *process, err error) {
+	var flags []string
+	if d.offer != nil { // Windows' tools start a node that they have stopped
+		flags = []string{"--stay"}
+	}
+	err = d.onNode(i, func() (failed error) {
+		p, failed = startProcess(configPath, flags...)
+		return failed
 	})
+	return p, err
 }
 
 // onNode calls fn in the network namespace of a node, counted from 0.

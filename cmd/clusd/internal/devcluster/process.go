@@ -29,7 +29,7 @@ type process struct {
 
 // startProcess starts a node, whose output goes to clusd.log beside its
 // configuration. The process gets SIGTERM if this one dies.
-func startProcess(configPath string) (*process, error) {
+func startProcess(configPath string, flags ...string) (*process, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("find this program: %w", err)
@@ -45,7 +45,7 @@ func startProcess(configPath string) (*process, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen to the node: %w", err)
 	}
-	n.cmd = exec.Command(self, "run", "--config", configPath)
+	n.cmd = exec.Command(self, append([]string{"run", "--config", configPath}, flags...)...)
 	n.cmd.Env = append(os.Environ(), node.NotifySocket+"="+socket, nodeVariable+"="+n.name())
 	n.cmd.Stdout, n.cmd.Stderr = log, log
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{
