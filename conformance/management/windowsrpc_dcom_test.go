@@ -35,8 +35,9 @@ var (
 	servicesSyntax   = syntaxOf("9556dc99-828c-11cf-a37e-00aa003240c7", 0)
 )
 
-// useWMILikeWindows activates WMI, logs on and gets a class. One connection carries three logons.
-func useWMILikeWindows(t *testing.T, n *nodes.Node) {
+// useWMI activates WMI, logs on and gets a class. One connection carries three logons.
+func (win windowsClient) useWMI(t *testing.T) {
+	n := win.node
 	login, exporter := activateLikeWindows(t, n)
 	level := auth.Level(exporter.AuthnHint)
 	w := dialLikeWindows(t, n, 135)

@@ -33,9 +33,10 @@ func TestWindowsRPCClient(t *testing.T) {
 	need.Programs(t, "smbd")
 	n := start(t, nodes.Options{Nodes: 1}).Nodes[0]
 	waitLogged(t, n, "serving SMB")
-	t.Run("endpoint lookup", func(t *testing.T) { lookUpLikeWindows(t, n) })
-	t.Run("WMI", func(t *testing.T) { useWMILikeWindows(t, n) })
-	t.Run("pipes", func(t *testing.T) { usePipesLikeWindows(t, n) })
+	win := windowsClient{n}
+	t.Run("endpoint lookup", win.lookUp)
+	t.Run("WMI", win.useWMI)
+	t.Run("pipes", win.usePipes)
 
 	if err := n.Stop(); err != nil { // which saves the report
 		t.Fatal(err)
@@ -44,6 +45,9 @@ func TestWindowsRPCClient(t *testing.T) {
 		t.Errorf("the report lists a lack: %v\n%s", err, report)
 	}
 }
+
+// windowsClient holds the conversations with one node.
+type windowsClient struct{ node *nodes.Node }
 
 func syntaxOf(id string, major uint16) msrpc.SyntaxID {
 	return msrpc.SyntaxID{ID: dcom.MustGUID(id), Major: major}
@@ -239,9 +243,10 @@ func (w *winConn) mentions(reply []byte, text string) {
 
 type handleIn struct{ Handle ndr.Handle }
 
-// lookUpLikeWindows finds the service control manager and calls it. A 64-bit client asks the
+// lookUp finds the service control manager and calls it. A 64-bit client asks the
 // endpoint mapper in NDR64, but for an endpoint of NDR.
-func lookUpLikeWindows(t *testing.T, n *nodes.Node) {
+func (win windowsClient) lookUp(t *testing.T) {
+	n := win.node
 	type tower struct {
 		Size   uint32
 		Floors []byte `ndr:"size=Size"`
@@ -313,9 +318,10 @@ type smbPipe struct {
 func (p smbPipe) Read(b []byte) (int, error)  { return p.file.Read(b) }
 func (p smbPipe) Write(b []byte) (int, error) { return p.file.Write(b) }
 
-// usePipesLikeWindows opens several pipes in one session. Only that of the registry has a logon of
+// usePipes opens several pipes in one session. Only that of the registry has a logon of
 // its own, and it stays open while the others are used.
-func usePipesLikeWindows(t *testing.T, n *nodes.Node) {
+func (win windowsClient) usePipes(t *testing.T) {
+	n := win.node
 	tcp := dialLikeWindows(t, n, 445)
 	dialer := smb2.Dialer{Initiator: &smb2.NTLMInitiator{User: nodes.User, Password: nodes.Password}}
 	session, err := dialer.DialConn(t.Context(), tcp.conn, n.Address())
