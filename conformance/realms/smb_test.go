@@ -87,7 +87,9 @@ func TestSMBKerberos(t *testing.T) {
 	w.logged(`"user":"alice","domain":"` + realmName + `","sid":"S-1-5-32-544"`)
 	w.kdc("kadmin.local", "-q", "modprinc +no_auth_data_required cifs/"+nodeHost)
 	fetch(mitUser, logText)
-	w.readsRegistry(w.ticket(mitUser, password))
+	cache := w.ticket(mitUser, password)
+	w.readsRegistry(cache)
+	w.fetchByImpacket(cache, logText, "smb3", "kerberos") // version 0.10 sends no GSS checksum
 	fetch(mitReadOnly, smbRefused)
 	w.logged("the account may not read the cluster")
 	w.allow("S-1-5-32-545", "--read")

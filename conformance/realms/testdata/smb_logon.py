@@ -1,9 +1,10 @@
 """Logs on to an SMB server with impacket, reads smb.log from the share of logs, and prints it.
 
-usage: smb_logon.py HOST smb1|smb3 LOGON...
+usage: smb_logon.py HOST smb1|smb2|smb3 LOGON...
 
 A LOGON is "kerberos" for the ticket cache, or DOMAIN\\USER%PASSWORD for NTLM. All use one connection,
-and each prints one line. A refusal prints the step and its status.
+and each prints one line. A refusal prints the step and its status. Several logons need smb2, because
+impacket goes on encrypting after a logoff.
 """
 
 import sys
@@ -12,7 +13,7 @@ from impacket import nmb, nt_errors, smb, smb3structs
 from impacket.smbconnection import SessionError, SMBConnection
 
 host, dialect, *logons = sys.argv[1:]
-dialects = {"smb1": smb.SMB_DIALECT, "smb3": smb3structs.SMB2_DIALECT_30}
+dialects = {"smb1": smb.SMB_DIALECT, "smb2": smb3structs.SMB2_DIALECT_21, "smb3": smb3structs.SMB2_DIALECT_30}
 connection = SMBConnection(host, host, preferredDialect=dialects[dialect])
 for logon in logons:
     step = "logon"
