@@ -113,7 +113,7 @@ func TestExamples(t *testing.T) {
 
 // Every command that changes the cluster has --dry-run.
 func TestDryRun(t *testing.T) {
-	looks := regexp.MustCompile(`^clusctl (events|export|log|login .*|logout|man|top|validate|windows check|version|cluster check|alert test|faultdomain export|completion .*|reg (diff|export|get)|resource logs|backup (create|show|verify|diff)|import|(group|resource) wait)$`)
+	looks := regexp.MustCompile(`^clusctl (events|export|log|login .*|logout|man|top|validate|windows (check|report)|version|cluster check|alert test|faultdomain export|completion .*|reg (diff|export|get)|resource logs|backup (create|show|verify|diff)|import|(group|resource) wait)$`)
 	var check func(cmd *cobra.Command)
 	check = func(cmd *cobra.Command) {
 		sets := strings.HasSuffix(cmd.Use, "[NODE...]") // shows without

@@ -29,21 +29,31 @@ A new recording replaces the last one. If one runs already, it goes on until the
 	}
 	length := start.Flags().Duration("for", recording.DefaultDuration, "end the recording after this time, at most 24h")
 	start.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.switchRecording(cmd, func(c *client.Client) (recording.Status, error) { return ops.StartRecording(c, *length) })
+		description := fmt.Sprintf("would record the calls of clients for %s, and delete a recording that has ended", *length)
+		return a.switchRecording(cmd, description, func(c *client.Client) (recording.Status, error) { return ops.StartRecording(c, *length) })
 	}
 	stop := &cobra.Command{
 		Use: "stop", Short: "End the recording, and keep it for a report", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.switchRecording(cmd, ops.StopRecording) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.switchRecording(cmd, "would end the recording", ops.StopRecording)
+		},
 	}
+	dryRun(start)
+	dryRun(stop)
 	status := &cobra.Command{Use: "status", Short: "Show whether the nodes record, and how much they have", Args: noArgs}
 	cmd.AddCommand(a.plain(start), a.plain(stop), a.shows(status, showRecording))
 	return cmd
 }
 
-// switchRecording starts or stops the recording, and prints the result.
-func (a *app) switchRecording(cmd *cobra.Command, do func(*client.Client) (recording.Status, error)) error {
+// switchRecording starts or stops the recording, and prints the result. A dry run prints the
+// description instead.
+func (a *app) switchRecording(cmd *cobra.Command, description string, do func(*client.Client) (recording.Status, error)) error {
 	var s recording.Status
-	if err := a.run(cmd.Context(), func(c *client.Client) (err error) { s, err = do(c); return err }); err != nil {
+	send := func(c *client.Client) (err error) {
+		s, err = do(c)
+		return err
+	}
+	if err := a.change(cmd, "", described(description, send)); err != nil || isSet(cmd, "dry-run") {
 		return err
 	}
 	printRecording(cmd.OutOrStdout(), &s)
