@@ -25,7 +25,7 @@ type memberOf struct {
 
 func (m memberOf) Domain(string) string { return *m.domain }
 
-// The cluster and its names always have a suffix, and all ways to ask for it agree.
+// The cluster and its names always have a suffix. The property has only one that is not a fallback.
 func TestSuffixOfNames(t *testing.T) {
 	t.Parallel()
 	s, domain := newServer(t), ""
@@ -38,33 +38,33 @@ func TestSuffixOfNames(t *testing.T) {
 	}
 	c := (&server{s.db, ifaces[0], s.dir}).client(administrator())
 	role = must[wire.OpenResourceOut](t, c, 8, wire.OpenResourceIn{ResourceName: "R"}).Resource
-	want := func(when, ofCluster, ofRole string, accessPoint uint32) {
+	want := func(when, ofCluster, ofRole, property string, accessPoint uint32) {
 		t.Helper()
 		got := []string{
 			registry.DecodeSZ(c.ask(t, c.cluster(t), 0x0700003d, nil)), registry.DecodeSZ(c.ask(t, role, 0x01000175, nil)),
 			registry.DecodeSZ(c.property(t, role, 0x0100007d, "DnsSuffix")),
 		}
-		if !slices.Equal(got, []string{testCluster + "." + ofCluster, "SHOP." + ofRole, ofRole}) {
+		if !slices.Equal(got, []string{testCluster + "." + ofCluster, "SHOP." + ofRole, property}) {
 			t.Errorf("%s: got %q", when, got)
 		}
 		if got := c.property(t, c.cluster(t), 0x07000055, "AdminAccessPoint"); !slices.Equal(got, dword(accessPoint)) {
 			t.Errorf("%s: AdminAccessPoint is % x", when, got)
 		}
 	}
-	want("outside a domain", "lan", "lan", 2)
+	want("outside a domain", "lan", "lan", "", 2)
 	domain = "corp.example"
-	want("in a domain", "corp.example", "corp.example", 1)
+	want("in a domain", "corp.example", "corp.example", "corp.example", 1)
 	c.ask(t, c.cluster(t), 0x0740030a, proplist.AppendText(nil, "lab.example"))
-	want("with a zone in a domain", "lab.example", "corp.example", 1)
+	want("with a zone in a domain", "lab.example", "corp.example", "corp.example", 1)
 	domain = ""
-	want("with a zone outside a domain", "lab.example", "lab.example", 2)
+	want("with a zone outside a domain", "lab.example", "lab.example", "", 2)
 }
 
 // The key Parameters shows the same suffix as the property, although the type has stored an empty one.
 func TestSuffixInRegistry(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	ifaces, err := New(Config{DB: s.db, Engine: onMachine{}, NodeName: testNode, Logger: zerolog.Nop()})
+	ifaces, err := New(Config{DB: s.db, Engine: onMachine{}, Directory: memberOf{domain: new("corp.example")}, NodeName: testNode, Logger: zerolog.Nop()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func TestSuffixInRegistry(t *testing.T) {
 	key := must[wire.CreateKeyOut](t, c, 29, wire.CreateKeyIn{Key: root, SubKey: `Resources\` + id + `\Parameters`, DesiredAccess: keyAll}).Key
 	empty := registry.EncodeSZ("")
 	must[wire.SetValueOut](t, c, 32, wire.SetValueIn{Key: key, ValueName: "DnsSuffix", Type: uint32(registry.TypeSZ), Data: empty, DataSize: uint32(len(empty))})
-	if got := registry.DecodeSZ(query(t, c, key, "DnsSuffix", 64).Data); got != "lan" {
-		t.Errorf("the value is %q, want lan", got)
+	if got := registry.DecodeSZ(query(t, c, key, "DnsSuffix", 64).Data); got != "corp.example" {
+		t.Errorf("the value is %q, want corp.example", got)
 	}
 }

@@ -85,6 +85,10 @@ func (in *inputs) domainValue(name string) ([]byte, error) {
 	if name != schema.ValDNSSuffix || in.object.Class != schema.ClassResource || !netNameType(s.types.of(in.entry.kind)) {
 		return nil, nil
 	}
-	suffix, err := shownSuffix(s, tx, in.entry)
+	// The registry shows this value too, so it must not depend on the machine that answers.
+	suffix, err := s.configuredSuffix(tx, in.entry)
+	if suffix == "" {
+		return nil, err
+	}
 	return registry.EncodeSZ(suffix), err
 }
