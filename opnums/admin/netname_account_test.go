@@ -50,10 +50,14 @@ func TestNamesWithAccounts(t *testing.T) {
 	}
 	succeed(t, s.View(func(tx *registry.Tx) error {
 		w, err := s.wantedInDomain(tx)
-		if err == nil && (len(w.Names) != 1 || w.Names[0].Name != "SHOP" || !strings.HasPrefix(strings.Join(w.Hosts, " "), "DEMO NODE1")) {
+		if err != nil {
+			return err
+		}
+		onlyShop := len(w.Names) == 1 && w.Names[0].Name == "SHOP"
+		if !onlyShop || w.Hosts[0] != "DEMO" || strings.Join(w.Nodes, " ") != "NODE1" {
 			t.Errorf("got %+v", w)
 		}
-		return err
+		return nil
 	}))
 }
 
