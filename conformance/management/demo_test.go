@@ -18,6 +18,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/oiweiwei/go-msrpc/dcerpc"
 	evt "github.com/oiweiwei/go-msrpc/msrpc/even6/ieventservice/v1"
@@ -27,6 +28,7 @@ import (
 
 	"clusd/conformance/nodes"
 	"clusd/internal/api/recording"
+	"clusd/internal/host/hangup"
 	"clusd/internal/testkit/need"
 	"clusd/internal/testkit/testnode"
 )
@@ -151,7 +153,12 @@ func (d *networkDemo) DialContext(ctx context.Context, _, to string) (conn net.C
 func (d *networkDemo) end(t *testing.T, s syscall.Signal) {
 	t.Helper()
 	succeed(t, d.cmd.Process.Signal(s))
-	if <-d.ended; !d.cmd.ProcessState.Success() {
+	select {
+	case <-d.ended:
+	case <-time.After(nodes.Patience):
+		t.Fatalf("the demo goes on after the signal %q\n%s", s, testnode.ReadFile(t, d.output))
+	}
+	if !d.cmd.ProcessState.Success() {
 		t.Errorf("%s\n%s", d.cmd.ProcessState, testnode.ReadFile(t, d.output))
 	}
 	succeed(t, d.checkClean(t))
@@ -370,6 +377,7 @@ func TestNetworkDemoRefusals(t *testing.T) {
 
 // A killed demo gives up its addresses, so the next one can have them. That one ends with its terminal.
 func TestNetworkDemoKilled(t *testing.T) {
+	hangup.Survive() // under nohup, the demo would inherit that the signal is ignored
 	d := newNetworkDemo(t)
 	args := []string{"--nodes", "1", "--network", "10.79.0.100-101"}
 	d.start(t, args...)
