@@ -370,6 +370,7 @@ func firstWins(d *Descriptor, tok *Token, right Mask, g Mapping) bool {
 }
 
 func TestAccessCheckAgainstModel(t *testing.T) {
+	const ignored = KeyWow64 | synchronize // a client may ask for these, and they grant nothing
 	rapid.Check(t, func(t *rapid.T) {
 		d := drawDescriptor(t, Allow, Allow, Deny, AllowCallback, DenyCallback)
 		groups := []string{drawSID(t).String(), drawSID(t).String()}
@@ -385,26 +386,26 @@ func TestAccessCheckAgainstModel(t *testing.T) {
 		var all, missing Mask
 		for b := range 32 {
 			right := Mask(1) << b
-			if right&(MaximumAllowed|KeyWow64|GenericAll|GenericRead|GenericWrite|GenericExecute) != 0 {
+			if right&(MaximumAllowed|ignored|GenericAll|GenericRead|GenericWrite|GenericExecute) != 0 {
 				continue
 			}
 			ok := firstWins(d, tok, right, g)
 			if ok && right != AccessSystemSecurity {
 				all |= right
 			}
-			if !ok && g.mapped(want&^KeyWow64)&right != 0 {
+			if !ok && g.mapped(want&^ignored)&right != 0 {
 				missing |= right
 			}
 		}
 		got, err := AccessCheck(d, tok, want, g)
-		if (err == nil) != (missing == 0) || err == nil && got != g.mapped(want&^KeyWow64) || err != nil && (got != 0 || !errors.Is(err, ErrDenied)) {
+		if (err == nil) != (missing == 0) || err == nil && got != g.mapped(want&^ignored) || err != nil && (got != 0 || !errors.Is(err, ErrDenied)) {
 			t.Fatalf("%+v for %#x: got %#x, %v; the model misses %#x", d, uint32(want), uint32(got), err, uint32(missing))
 		}
 		if d.DACL == nil {
 			return // all rights are granted, which the model does not limit
 		}
 		got, err = AccessCheck(d, tok, MaximumAllowed, g)
-		if got&^KeyWow64&^(GenericAll|GenericRead|GenericWrite|GenericExecute) != all || (err == nil) != (got != 0) {
+		if got&^ignored&^(GenericAll|GenericRead|GenericWrite|GenericExecute) != all || (err == nil) != (got != 0) {
 			t.Fatalf("maximum of %+v: got %#x, %v; model %#x", d, uint32(got), err, uint32(all))
 		}
 	})
