@@ -57,7 +57,8 @@ func (h *Host) sendsElsewhere(zone string) bool {
 // resource host does not or cannot.
 func (h *Host) fallsToCluster(l *ledger, zone string) bool {
 	_, registered := l.Records[fullName(h.Label, zone)]
-	return h.Sender == SendsNothing || h.Sender == SendsUnsigned && (registered || h.Status == dnsupdate.StatusRefused)
+	unsignedFails := registered || h.Status == dnsupdate.StatusRefused
+	return h.Sender == SendsNothing || h.Sender == SendsUnsigned && unsignedFails
 }
 
 func fullName(label, zone string) string { return dns.CanonicalName(label + "." + zone) }

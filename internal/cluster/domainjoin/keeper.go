@@ -130,7 +130,10 @@ func (k *keeper) poll(ctx context.Context) {
 	}
 	k.cluster = r.Cluster.version()
 	found := k.pass(ctx, r)
-	if now := k.cfg.Member.current(); ctx.Err() != nil || now == nil || found.logon != nil && now.Cluster.version() != k.cluster {
+	now := k.cfg.Member.current()
+	passwordChanged := now != nil && now.Cluster.version() != k.cluster
+	staleFailure := found.logon != nil && passwordChanged
+	if ctx.Err() != nil || now == nil || staleFailure {
 		return // the result is out of date
 	}
 	k.report(found)
@@ -222,7 +225,8 @@ func (k *keeper) updateRecords(op *operation, audit bool) error {
 		k.registered = map[string]string{}
 	}
 	err := op.registerHosts(k.wanted.Records, k.registered, refresh)
-	if k.dnsFailures++; err == nil {
+	k.dnsFailures++
+	if err == nil {
 		k.dnsFailures = 0
 	}
 	return err

@@ -273,7 +273,8 @@ func (g *registrar) record(set recordSet, data []string) error {
 	}
 	return g.update(g.ctx, g.who, g.loaded.Realm, func(tx *registry.Tx, _ *record) error {
 		return changeLedger(tx, func(l *ledger) {
-			if delete(l.Records, set.name); data != nil {
+			delete(l.Records, set.name)
+			if data != nil {
 				l.Records[set.name] = ownRecords{Host: strings.ToLower(set.host.Label), Data: data}
 			}
 		})
@@ -314,7 +315,8 @@ func (op *operation) registerHosts(hosts []Host, known map[string]string, refres
 	})
 	g.send(p)
 	for _, set := range p.sets {
-		if delete(known, set.name); g.failures[set.name] == nil && set.records != nil {
+		delete(known, set.name)
+		if g.failures[set.name] == nil && set.records != nil {
 			known[set.name] = set.String()
 		}
 	}
