@@ -75,7 +75,8 @@ func (c *conn) checkNTLM(ctx context.Context, s setup) []byte {
 	if h == nil {
 		return nil
 	}
-	if c.delay(ctx, c.cfg.Throttle.Before(c.client.RemoteAddr())); ctx.Err() != nil {
+	c.delay(ctx, c.cfg.Throttle.Before(c.client.RemoteAddr()))
+	if ctx.Err() != nil {
 		return nil
 	}
 	token, err := h.Accept(s.token(), func(id *auth.Identity) *auth.Account { return c.standInFor(ctx, id).account })

@@ -93,7 +93,9 @@ func (n *Network) build(addrs, nodes []netip.Addr) (err error) {
 func (n *Network) plug(name string, addr netip.Addr) (netlink.Link, error) {
 	n.ports++
 	attrs := netlink.NewLinkAttrs()
-	attrs.Name, attrs.MTU, attrs.HardwareAddr = name, n.adapter.MTU, append(net.HardwareAddr{0x02, 0xc1}, addr.AsSlice()...)
+	attrs.Name = name
+	attrs.MTU = n.adapter.MTU
+	attrs.HardwareAddr = append(net.HardwareAddr{0x02, 0xc1}, addr.AsSlice()...)
 	link := netlink.NewVeth(attrs)
 	link.PeerName, link.PeerNamespace = fmt.Sprint("port", n.ports), netlink.NsFd(n.hub.Fd())
 	if err := netlink.LinkAdd(link); err != nil {
