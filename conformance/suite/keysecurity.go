@@ -140,7 +140,8 @@ func (t *T) checkSetKeyAudit() {
 		_, failed := t.call(&wire.SetKeySecurityIn{Key: key, SecurityInformation: parts, Descriptor: t.encodeDescriptor(sddl)})
 		t.need(!same(failed, Status(win32.ErrInvalidOwner)), "an account that may give a key any owner")
 		d, _ := t.keyDescriptor(key, ownerPart|saclPart)
-		if failed != nil || d.Owner.String() != owner || d.SACL == nil || len(d.SACL.ACEs) != rules {
+		hasRules := d.SACL != nil && len(d.SACL.ACEs) == rules
+		if failed != nil || d.Owner.String() != owner || !hasRules {
 			t.Errorf("parts %#x: %s, owner %s and audit rules %v, want %s and %d rules", parts, outcome(failed), d.Owner, d.SACL, owner, rules)
 		}
 	}

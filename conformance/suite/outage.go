@@ -186,7 +186,9 @@ func outageCases() []Case {
 		const nodeShuttingDown = Status(5073)
 		for _, method := range slices.Sorted(maps.Keys(answers)) {
 			err := answers[method]
-			if status, answered := errors.AsType[Status](err); err == nil || answered && status != notReady && status != nodeShuttingDown {
+			status, answered := errors.AsType[Status](err)
+			wrongRefusal := answered && status != notReady && status != nodeShuttingDown
+			if err == nil || wrongRefusal {
 				t.Errorf("%s: %s, want status 5072, status 5073 or no answer", method, outcome(err))
 			}
 		}

@@ -140,7 +140,9 @@ func (r *runner) plan() (together, alone []job, late [phases][]job) {
 		refused[c.opnum] = refused[c.opnum] || both && !c.both
 		overUDP := c.Kind != Control && c.Kind != Property && !c.tcpOnly
 		for _, d := range r.opts.Dialects {
-			if !slices.Contains(c.versions(), d.Version) || d.Syntax == ndr.NDR64 && !both || d.UDP && !overUDP {
+			skipsSyntax := d.Syntax == ndr.NDR64 && !both
+			skipsTransport := d.UDP && !overUDP
+			if !slices.Contains(c.versions(), d.Version) || skipsSyntax || skipsTransport {
 				continue
 			}
 			switch j := (job{&c, d}); {

@@ -84,7 +84,8 @@ func listedOnceSet(clusd []shape, s shape, p property) bool {
 		known, _ := find(clusd, s.subject, call)
 		return slices.Contains(known.properties, p)
 	}
-	return s.private && lists(privateFormats) && !lists(privateValues) && !lists(privateReadOnlyValues)
+	hasDefault := lists(privateValues) || lists(privateReadOnlyValues)
+	return s.private && lists(privateFormats) && !hasDefault
 }
 
 func hasSubject(all []shape, subject string) bool {
