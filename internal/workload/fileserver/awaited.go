@@ -127,9 +127,8 @@ func (s *share) closeServer(ctx context.Context) {
 	if config == ownConfig || awaitedBy(config).addStopped(s.resource.ID) != nil {
 		return
 	}
-	text, _ := os.ReadFile(filepath.Join(filepath.Dir(config), "pid", "smbd.pid")) // another share may have ended it
-	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
-	if err != nil || !usesConfig(pid, config) {
+	pid, found := smbdOf(config)
+	if !found || !usesConfig(pid, config) { // another share may have ended it
 		return
 	}
 	_ = unix.Kill(-pid, unix.SIGTERM) // it leads the process group of its children
@@ -138,6 +137,13 @@ func (s *share) closeServer(ctx context.Context) {
 	limited, cancel := context.WithTimeout(sooner, disconnectTimeout)
 	defer cancel()
 	_ = waitUntil(limited, func() bool { return !usesConfig(pid, config) })
+}
+
+// smbdOf returns the process in the PID file of a server's smbd. That process may have ended.
+func smbdOf(config string) (pid int, found bool) {
+	text, _ := os.ReadFile(filepath.Join(filepath.Dir(config), "pid", "smbd.pid")) // it is missing while no smbd runs
+	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	return pid, err == nil
 }
 
 // usesConfig reports whether a process lives, and has a configuration file among its arguments.

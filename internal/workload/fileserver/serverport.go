@@ -10,13 +10,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/vishvananda/netlink"
-	"golang.org/x/sys/unix"
-
 	"clusd/internal/host/sockets"
 )
 
-// This file makes sure that the clients of a File Server reach it, and not the node's own Samba.
+// This file makes sure that the clients of a File Server reach it, and not another SMB server.
 
 const smbPort = "445"
 
@@ -27,22 +24,15 @@ func (s *server) port() string {
 	return smbPort
 }
 
-// listeners returns the addresses on which any program listens on a port. ok is false if the kernel
-// lacks sock_diag.
-func listeners(port string) (addresses []string, ok bool) {
-	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
-		all, err := netlink.SocketDiagTCP(family)
-		if err != nil && len(all) == 0 {
-			return nil, false
-		}
-		for _, socket := range all {
-			const listening = 10 // TCP_LISTEN
-			if socket.State == listening && strconv.Itoa(int(socket.ID.SourcePort)) == port {
-				addresses = append(addresses, socket.ID.Source.String())
-			}
+// listeners returns the addresses on which any program listens on a port.
+func listeners(port string) (addresses []string, err error) {
+	all, err := sockets.Listeners()
+	for _, socket := range all {
+		if strconv.Itoa(int(socket.Local.Port())) == port {
+			addresses = append(addresses, socket.Local.Addr().String())
 		}
 	}
-	return addresses, true
+	return addresses, err
 }
 
 // takenOnAllAddresses reports whether a program listens as the Samba of a distribution does.
@@ -51,11 +41,22 @@ func takenOnAllAddresses(port string) bool {
 	return slices.Contains(all, "0.0.0.0") || slices.Contains(all, "::")
 }
 
-// listens reports whether the server has its own listening socket on each of its addresses.
-// Otherwise the node's Samba, which listens on all addresses, would answer in its place.
+// listens reports whether the server's own smbd listens on each of its addresses. Until then, the
+// node's Samba or clusd's SMB server may answer in its place. Without sock_diag, the answer is yes.
 func (s *server) listens(addresses []string) bool {
-	all, ok := listeners(s.port())
-	return !ok || !slices.ContainsFunc(addresses, func(a string) bool { return !slices.Contains(all, a) })
+	pid, found := smbdOf(configOf(s.resource.ID))
+	if !found {
+		return false
+	}
+	own, err := sockets.ListenersOf([]int{pid})
+	if err != nil {
+		return true
+	}
+	missing := func(address string) bool {
+		at, invalid := netip.ParseAddrPort(net.JoinHostPort(address, s.port()))
+		return invalid != nil || !slices.Contains(own, at)
+	}
+	return !slices.ContainsFunc(addresses, missing)
 }
 
 // connectTimeout is long, because a dead server refuses at once. A connection waits only if the node
