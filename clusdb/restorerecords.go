@@ -38,10 +38,11 @@ func (r *ClusterRestore) rewriteHidden(tx *registry.Tx, members *registry.Member
 	for _, p := range members.List {
 		plain[registry.MemberName(p.Copy)] = true
 	}
+	ofOriginal := map[string]bool{registry.HiddenRotation: true, registry.HiddenProblems: true, schema.DomainLedger: true}
 	err := tx.EachHidden("", func(name string, _ []byte) error {
 		switch {
 		case strings.HasPrefix(name, registry.HiddenToken), strings.HasPrefix(name, registry.HiddenAPITokens):
-		case r.o.NewIdentity && (name == registry.HiddenRotation || name == registry.HiddenProblems || name == schema.DomainLedger):
+		case r.o.NewIdentity && ofOriginal[name]:
 		case r.o.NewIdentity && (strings.HasPrefix(name, registry.HiddenIncidents) || strings.HasPrefix(name, registry.HiddenDecisions)):
 		case strings.HasPrefix(name, registry.HiddenAlertDelay): // the event may have arrived since
 		case r.o.NewIdentity && !plain[name]:
