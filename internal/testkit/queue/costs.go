@@ -23,8 +23,15 @@ const minLoad = 0.25
 
 // load returns the number of cores for which a job is admitted. A test on real nodes gets all that it
 // uses, because a starved node loses its lease. The job of a package can share its second core.
-func (j *job) load() float64 {
-	load := max(j.cost.cpu/max(j.cost.seconds, 0.1), minLoad)
+//
+// On a slower machine, the CPU time grows by the factor slowness, and the job's waits stay the same.
+func (j *job) load(slowness float64) float64 {
+	load := j.cost.cpu / max(j.cost.seconds, 0.1)
+	if load < 1 {
+		busy, waiting := load*slowness, 1-load
+		load = busy / (busy + waiting)
+	}
+	load = max(load, minLoad)
 	if j.tests != nil && !j.tests.single && j.tests.program != "" {
 		return min(load, 1)
 	}

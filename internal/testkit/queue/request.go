@@ -135,6 +135,7 @@ func (r request) run(ctx context.Context, out io.Writer, jobs []*job, history ma
 	busyBefore, allBefore := cpuTicks()
 	queue := scheduler{worker: m, capacity: r.cores, slice: r.slice, listOnly: r.pending}
 	s := summary{outcomes: queue.run(ctx, jobs), took: time.Since(began)}
+	s.slowness = queue.pace.slowness()
 	busy, all := cpuTicks()
 	s.busy = (busy - busyBefore) / max(all-allBefore, 1)
 	if !r.pending || len(s.names(notRun)) > 0 {

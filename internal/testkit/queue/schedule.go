@@ -49,6 +49,7 @@ type scheduler struct {
 
 	outcomes []*outcome
 	byJob    map[*job]*outcome
+	pace     pace
 	sliceEnd time.Time // counted from the start of the first job that is no preparation
 }
 
@@ -80,6 +81,7 @@ func (s *scheduler) run(ctx context.Context, jobs []*job) []*outcome {
 		switch {
 		case !o.failed():
 			o.state = passed
+			s.pace.observe(o)
 		case ctx.Err() != nil: // the interruption itself makes tests fail
 			o.state = interrupted
 			o.tally, o.output = tally{}, ""
@@ -132,11 +134,12 @@ func (s *scheduler) exceedsSlice(o *outcome) bool {
 
 // fits reports whether a job has room beside the running ones. Alone, every job has.
 func (s *scheduler) fits(o *outcome) bool {
+	slowness := s.pace.slowness()
 	used := 0.0
 	for _, other := range s.outcomes {
 		if other.state == running && other.lane == o.lane {
-			used += other.load()
+			used += other.load(slowness)
 		}
 	}
-	return used == 0 || o.lane == byCost && used+o.load() <= s.capacity
+	return used == 0 || o.lane == byCost && used+o.load(slowness) <= s.capacity
 }

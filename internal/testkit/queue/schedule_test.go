@@ -14,7 +14,8 @@ import (
 )
 
 // pretender is a worker whose jobs take their cost in virtual time. Those whose names begin with "bad"
-// fail, and those that begin with "old" have passed earlier.
+// fail, and those that begin with "old" have passed earlier. Those that begin with "slow" report three
+// times their CPU time, and those that begin with "fast" a third.
 type pretender struct {
 	began  time.Time
 	mu     sync.Mutex
@@ -31,6 +32,13 @@ func (p *pretender) run(ctx context.Context, o *outcome) {
 	}
 	p.starts[o.name] = time.Since(p.began).Seconds()
 	p.mu.Unlock()
+	o.CPU = time.Duration(o.cost.cpu * float64(time.Second))
+	switch {
+	case strings.HasPrefix(o.name, "slow"):
+		o.CPU *= 3
+	case strings.HasPrefix(o.name, "fast"):
+		o.CPU /= 3
+	}
 	select {
 	case <-ctx.Done():
 		o.Failures = []string{"killed"}
@@ -79,6 +87,31 @@ func TestAdmission(t *testing.T) {
 	wantMap(t, starts, map[string]float64{"first": 0, "small": 0, "second": 10, "too big": 30, "vet": 0, "lint": 7, "simulation": 0})
 }
 
+// A job that computes for half of its time does so for three quarters on a machine with a third of
+// the speed. A fast machine admits no more than the recorded costs allow.
+func TestAdmissionFollowsTheMachine(t *testing.T) {
+	for first, want := range map[string]map[string]float64{
+		"slow":   {"a": 600, "b": 600, "c": 610, "d": 610},
+		"normal": {"a": 600, "b": 600, "c": 600, "d": 610},
+		"fast":   {"a": 600, "b": 600, "c": 600, "d": 610},
+	} {
+		starts, _ := pretend(t, scheduler{}, costing(first, 600, 1.8),
+			costing("a", 10, 0.5), costing("b", 10, 0.5), costing("c", 10, 0.5), costing("d", 10, 0.5))
+		delete(starts, first)
+		wantMap(t, starts, want)
+	}
+}
+
+// Only a job that has passed with a recorded cost says how fast the machine is.
+func TestPaceIgnoresGuesses(t *testing.T) {
+	unknown := &job{name: "slow and new", cost: unknownCost}
+	for _, first := range []*job{unknown, inLane(laneCompile, costing("slow compiler", 30, 2))} {
+		starts, _ := pretend(t, scheduler{}, first,
+			costing("a", 10, 0.6, first), costing("b", 10, 0.6, first), costing("c", 10, 0.55, first))
+		wantMap(t, starts, map[string]float64{first.name: 0, "a": 30, "b": 30, "c": 30})
+	}
+}
+
 func TestRandomJobsNeverOverloadTheMachine(t *testing.T) {
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -95,7 +128,7 @@ func TestRandomJobsNeverOverloadTheMachine(t *testing.T) {
 			now, load := starts[j.name], 0.0
 			for _, other := range jobs {
 				if start := starts[other.name]; start <= now && now < start+other.cost.seconds {
-					load += other.load()
+					load += other.load(1)
 				}
 			}
 			early := len(j.needs) > 0 && now < starts[j.needs[0].name]+j.needs[0].cost.seconds

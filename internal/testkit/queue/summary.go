@@ -23,11 +23,15 @@ func (o *outcome) String() string {
 	return fmt.Sprintf("%-7s %6.1f s %6.1f s CPU  %s", word, o.Took.Seconds(), o.CPU.Seconds(), o.name)
 }
 
+// notablySlow is the slowness from which the summary mentions it.
+const notablySlow = 1.5
+
 // summary describes a run.
 type summary struct {
 	outcomes []*outcome
 	took     time.Duration
 	busy     float64 // the part of all cores' time in which they were not idle
+	slowness float64 // see pace
 }
 
 // names returns the names of the jobs in a state, without the preparations.
@@ -66,6 +70,9 @@ func (s summary) print(out io.Writer) bool {
 		len(s.names(passed)), len(s.names(passedEarlier)), len(s.names(failed)), unfinished, len(s.names(leftOver)))
 	fmt.Fprintf(out, "The run took %.0f s, and the cores were %.0f%% busy. CPU time: %.0f s for tests, %.0f s for builds and static checks.\n",
 		s.took.Seconds(), 100*s.busy, isolatedCPU.Seconds(), otherCPU.Seconds())
+	if s.slowness >= notablySlow {
+		fmt.Fprintf(out, "The tests needed %.1f times their recorded CPU time, so fewer ran at once.\n", s.slowness)
+	}
 	printList(out, "Failures of earlier runs on the same inputs", earlier)
 	printList(out, "First messages of the failed tests", total.Messages)
 	printList(out, "Failures", total.Failures)
