@@ -82,6 +82,7 @@ func filters() map[string][]uint64 {
 		`*[System[TimeCreated[timediff('1601-01-01T00:00:00Z', @SystemTime) > 13000000000000]]]`: {1, 2, 9},
 		`*[timediff('2026-01-02T11:00:00Z') = 3600000 and System/Level=1]`:                       {2},
 		`*[System[timediff(Level, 5) != 0]]`:                                                     nil,
+		`*['2026-01-02T10:00:00Z' < '2026-01-02T11:00:00Z' and System/Level=1]`:                  {2},
 		`*[System[2 > Level and .5 < Level]]`:                                                    {2},
 		`*[System[band(2, Level)]]`:                                                              {1, 9},
 		`*[System[band(Level, 2) = 'false' or (Level=3) = 1]]`:                                   {2},
