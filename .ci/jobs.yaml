@@ -74,7 +74,7 @@ sets:
   - <<: *debian13
     name: debian13-smb
     packages: [cmd/clusd/internal/smb, internal/workload/fileserver, internal/witness/store, conformance/management, conformance/realms, conformance/resources]
-    tests: ^Test(SMB|Samba|FileServer|FileShare|Permissions|OwnSamba|ShareDisconnects|ServerWithout|ReasonWithout)
+    tests: ^Test(SMB|Samba|FileServer|FileShare|Permissions|OwnSamba|ShareDisconnects|ServerWithout|ServerWaits|ReasonWithout)
   - name: race-all
     tier: long
     tags: system
