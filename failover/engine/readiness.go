@@ -33,7 +33,7 @@ func (e *Engine) checkReadiness(ctx context.Context) {
 	task := e.db.Conditions().Register(readinessTask)
 	defer task.Close()
 	interval := readinessInterval
-	var known map[string]health.Obstacle // nil until the first check
+	var known map[string]health.Obstacle // the result of the last check
 	for pause := readinessDelay; ; {
 		next := time.After(interval)
 		wait(ctx, pause)
@@ -47,15 +47,14 @@ func (e *Engine) checkReadiness(ctx context.Context) {
 		began := time.Now()
 		obstacles, err := e.findObstacles(ctx)
 		pause = min(readinessPauseFactor*time.Since(began), readinessInterval)
-		if err == nil && known != nil {
+		if err == nil {
 			obstacles, err = e.confirmObstacles(ctx, known, obstacles)
 		}
 		task.Report(err)
 		if err != nil {
 			continue
 		}
-		known = map[string]health.Obstacle{}
-		maps.Copy(known, obstacles)
+		known = maps.Clone(obstacles)
 		interval = readinessInterval
 		for _, o := range obstacles {
 			if !o.Doubt {

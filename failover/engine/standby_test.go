@@ -407,6 +407,24 @@ func TestPassingObstacleIsNotReported(t *testing.T) {
 	})
 }
 
+// The first check of a new process is no exception.
+func TestPassingObstacleIsNotReportedAfterStart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := standbyWorld(t)
+		w.list[1].setObstacles(map[string]health.Obstacle{"r1": {Problem: "CommandLine is empty"}})
+		w.list[1].replace()
+		time.Sleep(readinessDelay * 5 / 2) // the first check comes after two delays
+		w.list[1].setObstacles(nil)
+		for range 20 {
+			if _, found := w.list[0].report(); found != "" {
+				t.Fatalf("findings %q", found)
+			}
+			time.Sleep(readinessDelay / 4)
+		}
+	})
+}
+
 // drainIsOutage forecasts the drain of the first node, after a change of ServiceName unless that is "".
 func (w *world) drainIsOutage(service string) bool {
 	w.t.Helper()
