@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -69,7 +70,7 @@ func CheckInstalled(names ...string) error {
 const maxOutput = 4 << 20
 
 // Run runs a program in the resource's scope, waits for it, and returns its output. An error
-// includes the last output line.
+// includes the cause that the program has printed.
 func Run(ctx context.Context, env types.Env, name string, args ...string) (string, error) {
 	return RunCommand(ctx, env, name, types.Command{Args: args})
 }
@@ -107,13 +108,34 @@ func RunCommand(ctx context.Context, env types.Env, name string, c types.Command
 	mu.Lock()
 	defer mu.Unlock()
 	text := strings.TrimSpace(out.String())
-	if last := text[strings.LastIndexByte(text, '\n')+1:]; how != nil && last != "" {
-		how = fmt.Errorf("%w: %s", how, last)
+	if how != nil && text != "" {
+		how = fmt.Errorf("%w: %s", how, printedCause(text))
 	}
 	if how != nil {
 		return text, fmt.Errorf("%s: %w", name, how)
 	}
 	return text, nil
+}
+
+// printedCause returns the last line of a program's output. If an earlier line starts the last error
+// message, that line comes first.
+func printedCause(output string) string {
+	lines := strings.Split(output, "\n")
+	// libvirt ends an XML error with a quotation and a pointer. The quotation may hold a password.
+	if n := len(lines); n > 2 && strings.TrimLeft(lines[n-1], "-") == "^" {
+		lines = lines[:n-2]
+	}
+	last := lines[len(lines)-1]
+	for _, line := range slices.Backward(lines) {
+		switch {
+		case !strings.HasPrefix(strings.ToLower(line), "error:"):
+		case line == last:
+			return last
+		default:
+			return line + " ... " + last
+		}
+	}
+	return last
 }
 
 // ExitStatus returns the exit status in an error from Run, or -1 if there is none.
