@@ -46,6 +46,18 @@ func TestBusyGuest(t *testing.T) {
 	g.Remove(t)
 }
 
+// A migration whose rounds shrink goes on, although a round takes longer than PendingTimeout. OpenStack
+// Nova has removed its timeout on the remaining memory for that reason.
+func TestSlowRoundsConverge(t *testing.T) {
+	l := startLab(t)
+	g := l.AddGuest(t, guestlab.GuestOptions{Name: "Web", MemoryMiB: 48, FilledMiB: 32, RoamingKiB: 24})
+	l.ctl(t, "resource", "set", g.Resource, "PendingTimeout=6000")
+	l.On(l.Nodes[1]).Intercept(t).Limit(1)
+	l.ctl(t, "group", "move", g.Name, "NODE2", "--wait")
+	l.wantMigrated(t, g, migration.Live, l.Nodes[1])
+	g.Remove(t)
+}
+
 // A guest that powers itself off while it is sent leaves no copy, and boots again. The report is
 // xcp-ng/xcp#141.
 func TestGuestShutsDownDuringMigration(t *testing.T) {

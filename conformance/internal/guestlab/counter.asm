@@ -3,7 +3,7 @@
 # A boot sends the line "B", and continues after the number on the disk. The power button turns it off,
 # and so does input on the serial port.
 #
-# The assembler's command line defines HZ, and the numbers of pages FILLED and BUSY.
+# The assembler's command line defines HZ, and the numbers of pages FILLED, BUSY and ROAMING.
 
 	.code16
 	.set	SECTOR, 0x8000		# the buffer, which starts with the counter
@@ -60,6 +60,16 @@ send:	out	%al, %dx
 	out	%al, %dx
 	mov	$BUSY, %ecx
 	call	touch
+.if ROAMING				# each tick modifies the next pages of the filled memory
+	mov	SECTOR, %eax
+	xor	%edx, %edx
+	mov	$FILLED/ROAMING, %ecx
+	div	%ecx
+	imul	$ROAMING*4096, %edx, %edi
+	add	$0x100000, %edi
+	mov	$ROAMING, %ecx
+	call	page
+.endif
 	mov	$SERIAL+5, %dx		# bit 0 of the line status means input
 	in	%dx, %al
 	test	$1, %al

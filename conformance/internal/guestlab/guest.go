@@ -35,10 +35,11 @@ type GuestOptions struct {
 	On         *nodes.Node // where it boots; the default is the first node
 	Properties []string    // further properties of the resource
 
-	MemoryMiB int // the default is 32
-	FilledMiB int // memory that is not zero, which a migration must copy
-	BusyMiB   int // memory that changes at every tick
-	Hz        int // ticks per second, at least 19; the default is 20
+	MemoryMiB  int // the default is 32
+	FilledMiB  int // memory that is not zero, which a migration must copy
+	BusyMiB    int // memory that changes at every tick
+	RoamingKiB int // filled memory that changes at every tick, each time in another place
+	Hz         int // ticks per second, at least 19; the default is 20
 }
 
 // Guest is a counting guest. It is not safe for concurrent use.
@@ -83,10 +84,10 @@ func (l *Lab) NewGuest(tb testing.TB, o GuestOptions) *Guest {
 	dir := filepath.Join(l.Shared, o.Name)
 	g := &Guest{Name: o.Name, Resource: o.Name + " VM", ConfigFile: dir + ".xml", Disk: dir + "/disk.img", lab: l}
 	must(tb, os.Mkdir(dir, 0o755))
-	const pagesPerMiB = 256
+	const pagesPerMiB, pageKiB = 256, 4
 	must(tb, nodes.Command(program, "sh", "-ec", fmt.Sprintf(
-		`as --32 --defsym HZ=%d --defsym FILLED=%d --defsym BUSY=%d -o "$0"; objcopy -O binary -j .text "$0"; truncate -s 1M "$0"`,
-		cmp.Or(o.Hz, 20), o.FilledMiB*pagesPerMiB, o.BusyMiB*pagesPerMiB), g.Disk))
+		`as --32 --defsym HZ=%d --defsym FILLED=%d --defsym BUSY=%d --defsym ROAMING=%d -o "$0"; objcopy -O binary -j .text "$0"; truncate -s 1M "$0"`,
+		cmp.Or(o.Hz, 20), o.FilledMiB*pagesPerMiB, o.BusyMiB*pagesPerMiB, o.RoamingKiB/pageKiB), g.Disk))
 	if o.Storage != SharedDirectory {
 		g.Disk = "/srv/" + o.Name + "/disk.img"
 	}

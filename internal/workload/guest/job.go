@@ -2,11 +2,8 @@ package guest
 
 import (
 	"context"
-	"fmt"
-	"math"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"clusd/internal/api/migration"
@@ -24,6 +21,9 @@ const (
 type job struct {
 	active           bool
 	total, remaining uint64 // bytes of memory; total is 0 until the transfer begins
+	sent             uint64 // bytes of memory in all rounds
+	round            uint64 // each round sends what the guest has changed during the one before
+	throttle         uint64 // the percentage of the guest's CPU time that QEMU withholds
 }
 
 // parseJob reads the output of domjobinfo --rawstats.
@@ -38,6 +38,12 @@ func parseJob(text string) (j job) {
 			j.total = n
 		case "memory_remaining":
 			j.remaining = n
+		case "memory_processed":
+			j.sent = n
+		case "memory_iteration":
+			j.round = n
+		case "auto_converge_throttle":
+			j.throttle = n
 		}
 	}
 	return j
@@ -56,56 +62,31 @@ func (g *guest) job(ctx context.Context) (job, error) {
 	return parseJob(text), err
 }
 
-// lowWater tracks the least memory that has remained to be sent.
-type lowWater struct {
-	mu    sync.Mutex // guards what follows
-	bytes uint64
-	since time.Time
-}
-
-// note reports whether a job has reached a new low.
-func (l *lowWater) note(j job) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !j.active || j.total == 0 || j.remaining >= l.bytes {
-		return false
-	}
-	l.bytes, l.since = j.remaining, time.Now()
-	return true
-}
-
-// stall returns an error if the last low is older than limit.
-func (l *lowWater) stall(limit time.Duration) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	switch {
-	case time.Since(l.since) <= limit:
-		return nil
-	case l.bytes == math.MaxUint64:
-		return fmt.Errorf("libvirt has sent none of the guest's memory in %v: see its log on both nodes", limit)
-	}
-	return fmt.Errorf("the migration does not converge: the memory left to send has not fallen below %d MiB for %v: "+
-		"try again when the guest is less busy, use a quick migration, or raise PendingTimeout", l.bytes>>20, limit)
-}
-
 // supervise runs a command of virsh that starts a job, and reports the progress. It aborts the job if
 // the permit disappears or the job stalls. It returns the failure of virsh, and the reason of an
 // abort.
 func (g *guest) supervise(ctx context.Context, order *migration.Order, command []string) (failure, abort error) {
 	ctx, kill := context.WithCancel(ctx)
 	defer kill()
-	low := &lowWater{bytes: math.MaxUint64, since: time.Now()}
+	transfer := newProgress()
+	var reported uint32
 	endReports := every(ctx, jobInterval, func(ctx context.Context) {
 		ctx, cancel := tool.PollContext(ctx)
 		defer cancel()
-		if j, err := g.job(ctx); err == nil && low.note(j) {
-			g.report(j.percent())
+		j, err := g.job(ctx)
+		if err != nil || !j.active {
+			return
+		}
+		transfer.note(j)
+		if j.percent() > reported { // it falls at the start of each round
+			reported = j.percent()
+			g.report(reported)
 		}
 	})
 	var deadline time.Time
 	endChecks := every(ctx, permitInterval, func(ctx context.Context) {
 		if abort == nil {
-			abort, deadline = low.stall(g.pendingTimeout()), time.Now().Add(abortTimeout)
+			abort, deadline = transfer.stall(g.pendingTimeout()), time.Now().Add(abortTimeout)
 			if !permitted(order) {
 				abort = errCancelled
 			}

@@ -226,7 +226,7 @@ func TestPollResumesSource(t *testing.T) {
 
 // A job that gets no further is aborted, but one that is only slow is not.
 func TestJobIsSupervised(t *testing.T) {
-	for want, shrinks := range map[string]bool{"does not converge": false, "cancelled": true} {
+	for want, shrinks := range map[string]bool{"has sent none": false, "cancelled": true} {
 		t.Run(want, func(t *testing.T) {
 			s := newStandIn(t)
 			s.PendingTimeout = jobInterval * 3 / 2
@@ -242,7 +242,7 @@ func TestJobIsSupervised(t *testing.T) {
 			s.on("migrate", func(ctx context.Context) (string, error) {
 				defer s.setJob("")
 				for begun := time.Now(); ; {
-					s.setJob(fmt.Sprintf("Job type: 2\nmemory_total: 100\nmemory_remaining: %d\n", remaining))
+					s.setJob(fmt.Sprintf("Job type: 2\nmemory_total: 100\nmemory_remaining: %d\nmemory_processed: %d\n", remaining, 100-remaining))
 					select {
 					case <-aborted:
 						return refuse(ctx)
