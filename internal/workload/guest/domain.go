@@ -83,17 +83,55 @@ type image struct {
 		Protocol     string     `xml:"protocol,attr"`
 		Hosts        []struct{} `xml:"host"`
 		Reservations *struct{}  `xml:"reservations"`
+		Data         *image     `xml:"dataStore"` // holds the data of a qcow2 file that has only the metadata
 	} `xml:"source"`
+	Format struct {
+		Name string `xml:"type,attr"`
+	} `xml:"format"` // the top layer has its format in the disk's driver
 	Backing *image `xml:"backingStore"`
 }
 
 // path returns the file or device of an image, or "".
 func (i *image) path() string { return cmp.Or(i.Source.File, i.Source.Device) }
 
+// paths returns the files or devices of an image, with its external data file.
+func (i *image) paths() []string {
+	if i.Source.Data == nil {
+		return []string{i.path()}
+	}
+	return []string{i.path(), i.Source.Data.path()}
+}
+
 // writable reports whether the guest can change a disk.
 func (d *disk) writable() bool {
 	empty := d.path() == "" && (d.Type == "file" || d.Type == "block")
 	return d.ReadOnly == nil && d.Device != "cdrom" && !empty
+}
+
+// dataDisk returns the external data file of a disk as a disk of its own, or nil.
+func (d *disk) dataDisk() *disk {
+	if d.Source.Data == nil {
+		return nil
+	}
+	data := *d
+	data.image = *d.Source.Data
+	data.Shareable = nil // QEMU locks the file
+	return &data
+}
+
+// blockingFormat returns the format of a layer for which QEMU refuses to migrate or save, or "".
+// QEMU lists these only through its monitor, and libvirt marks a domain as tainted for using that.
+func (d *disk) blockingFormat() string {
+	formats := []string{d.Driver.Format}
+	for b := d.Backing; b != nil; b = b.Backing {
+		formats = append(formats, b.Format.Name)
+	}
+	for _, format := range formats {
+		if slices.Contains([]string{"qcow", "vdi", "vmdk", "vpc"}, format) {
+			return format
+		}
+	}
+	return ""
 }
 
 type nic struct {
@@ -167,6 +205,11 @@ func (d *domain) obstacle() string {
 			return "it shares files or memory with its node (<" + name + ">)"
 		case v.Video.Acceleration.Has3D == "yes":
 			return "it has 3D acceleration"
+		}
+	}
+	for _, k := range d.Devices.Disks {
+		if format := k.blockingFormat(); format != "" {
+			return "one of its disks has the format " + format + ", and QEMU needs raw or qcow2"
 		}
 	}
 	switch {

@@ -63,12 +63,14 @@ func (s nodeStorage) layout(d *domain, configFile string) *layout {
 	media := []string{d.Devices.Emulator, d.OS.Loader, d.OS.Kernel, d.OS.Initrd}
 	for _, k := range d.Devices.Disks {
 		if k.writable() {
-			s.addDisk(l, &k)
+			for part := &k; part != nil; part = part.dataDisk() {
+				s.addDisk(l, part)
+			}
 		} else {
-			media = append(media, k.path())
+			media = append(media, k.paths()...)
 		}
 		for b := k.Backing; b != nil; b = b.Backing {
-			media = append(media, b.path())
+			media = append(media, b.paths()...)
 		}
 	}
 	for _, path := range media {

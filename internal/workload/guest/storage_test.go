@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -20,6 +21,9 @@ func TestLayout(t *testing.T) {
 	}
 	block := func(path, driver, more string) string {
 		return "<disk type='block'><driver " + driver + "/><source dev='" + path + "'>" + more + "</source></disk>"
+	}
+	withData := func(path, data string) string {
+		return "<disk type='file'><driver type='qcow2'/><source file='" + path + "'><dataStore type='file'><source file='" + data + "'/></dataStore></source></disk>"
 	}
 	const direct = "type='raw' cache='none'"
 	disk := types.Provider{Name: "D", Type: "Physical Disk", Properties: types.Properties{"MountPoint": "/own"}}
@@ -49,6 +53,10 @@ func TestLayout(t *testing.T) {
 		{devices: "<disk type='network'><source protocol='rbd'><host/></source></disk>", noQuick: "no directory"},
 		{devices: "<disk type='network'><source protocol='rbd'/></disk>", noLive: "<host>", noQuick: "<host>"},
 		{devices: "<disk type='volume'><source pool='p'/></disk>", noLive: "volume", noQuick: "volume"},
+		{devices: "<disk type='file' device='cdrom'><driver type='vmdk'/><source file='/a'/></disk>", noLive: "vmdk", noQuick: "vmdk"},
+		{devices: file("/nfs/a", "<backingStore><backingStore><format type='vdi'/></backingStore></backingStore>"), noLive: "vdi", noQuick: "vdi"},
+		{devices: withData("/nfs/a", "/nfs/z/data"), saveIn: "/nfs"},
+		{devices: withData("/nfs/a", "/data"), noLive: "/data is neither", noQuick: "/data is neither"},
 		{devices: "<hostdev/>", noLive: "passed-through", noQuick: "passed-through"},
 		{devices: "<interface type='network'><actual type='hostdev'/></interface>", noLive: "passed-through", noQuick: "passed-through"},
 		{devices: "<tpm><backend type='passthrough'/></tpm>", noLive: "<tpm>", noQuick: "<tpm>"},
@@ -81,5 +89,18 @@ func TestBackingFiles(t *testing.T) {
 	}
 	if l := (nodeStorage{}).layout(d, ""); len(l.media) != 1 || l.media[0] != "/base" {
 		t.Errorf("%+v", l)
+	}
+}
+
+// The external data file of an image is sealed and probed like the image, and that of a base is a medium.
+func TestExternalDataFiles(t *testing.T) {
+	d, err := parseDomain(`<domain><devices><disk type='file'><source file='/a'><dataStore type='file'><source file='/a.data'/></dataStore></source>
+<backingStore type='file'><source file='/b'><dataStore type='file'><source file='/b.data'/></dataStore></source></backingStore></disk></devices></domain>`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := nodeStorage{mounts: []mounts.Mount{{Point: "/", Type: "nfs4"}}}.layout(d, "")
+	if got := fmt.Sprint(l.images, l.shared, l.media); got != "[/a /a.data] [/a /a.data] [/b /b.data]" {
+		t.Errorf("the images, the shared files and the media are %s", got)
 	}
 }
