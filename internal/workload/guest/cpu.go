@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"clusd/internal/workload/tool"
 )
 
 // capabilities has the parts of libvirt's description of a node that matter to a migration.
@@ -96,7 +94,7 @@ func (g *guest) describeCPU(ctx context.Context, d *description, running *domain
 		d.CPU = "<cpu mode='custom' match='exact'>" + cpu.Text + "</cpu>"
 		// libvirt rejects some CPUs even on the node that runs them. Then only QEMU's own check is
 		// left, which happens when the guest arrives.
-		if tool.ExitStatus(g.compareCPU(ctx, d)) > 0 {
+		if isRefusal(g.compareCPU(ctx, d)) {
 			d.CPU = ""
 		}
 	}

@@ -139,10 +139,6 @@ func (g *guest) wasOnline() bool {
 	return err == nil && s.Size() > 0
 }
 
-func (g *guest) virsh(ctx context.Context, args ...string) (string, error) {
-	return tool.Run(ctx, g.env, "virsh", append([]string{"-q", "-c", g.uri}, args...)...)
-}
-
 // state returns the state of the guest with its reason, such as "paused (user)".
 func (g *guest) state(ctx context.Context) (string, error) {
 	return g.virsh(ctx, "domstate", "--reason", g.domain)

@@ -8,10 +8,12 @@ import (
 	"io"
 	"net"
 	"net/rpc"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -116,8 +118,9 @@ func (n *realNode) qemu() string {
 
 // Procedures of libvirt's protocol.
 const (
-	procTunnel = 304 // prepares the target, and carries the memory
-	procFinish = 306
+	procTunnel  = 304 // prepares the target, and carries the memory
+	procPerform = 305 // on the source, the whole migration
+	procFinish  = 306
 )
 
 // relay joins a new socket to a node's libvirtd. It calls pass for each message, and closes the
@@ -288,6 +291,24 @@ func TestQEMUMigrates(t *testing.T) {
 			p.to.must("open", nil)
 			p.stays()
 			p.to.fails("online", step(o, migration.Resume), "", "does not expect")
+		}},
+		{"the answer to the source's virsh is lost", func() {
+			var lost atomic.Bool
+			socket := relay(t, p.from, "/run/libvirt/libvirt-sock", func(procedure uint32, reply bool) bool {
+				return procedure != procPerform || !reply || lost.Swap(true)
+			})
+			source := p.from
+			source.shell(fmt.Sprintf(`cp /usr/bin/virsh /run/virsh; chmod +x /run/virsh; cat >/run/relayed <<'.'
+#!/bin/sh
+test "$4" = migrate || exec /run/virsh "$@"
+shift 3; exec /run/virsh -q -c 'qemu+unix:///system?socket=%s' "$@"
+.
+chmod +x /run/relayed; mount --bind /run/relayed /usr/bin/virsh`, url.PathEscape(socket)))
+			p.move(migration.Live, "running")
+			source.shell("umount /usr/bin/virsh")
+			if !lost.Load() {
+				t.Fatal("the relay has dropped no answer")
+			}
 		}},
 		{"cancelled", func() {
 			o := p.admit(migration.Live, during(func() {

@@ -173,6 +173,8 @@ func TestSendResults(t *testing.T) {
 	}{
 		{"running (booted)", "shut off (migrated)", nil, true, "", "shut off", ""},
 		{"running (booted)", "shut off (migrated)", killed, true, "", "shut off", ""},
+		{"running (booted)", "shut off (migrated)", errDisconnected, true, "", "shut off", ""},
+		{"running (booted)", "running (booted)", errDisconnected, false, types.RetryKept, "running", ""},
 		{"running (booted)", "shut off (migrated)", errRefused, false, "", "shut off", "n1"}, // an administrator was faster
 		{"running (booted)", "shut off (shutdown)", errRefused, false, "", "shut off", ""},
 		{"running (booted)", "shut off (unknown)", errRefused, false, "", "shut off", ""},
@@ -184,9 +186,12 @@ func TestSendResults(t *testing.T) {
 		t.Run(fmt.Sprint(c.before, c.after, c.exit), func(t *testing.T) {
 			s := newStandIn(t)
 			s.set(c.before)
-			s.on("migrate", func(context.Context) (string, error) {
+			s.on("migrate", func(ctx context.Context) (string, error) {
 				s.set(c.after)
 				s.takeCalls()
+				if errors.Is(c.exit, errDisconnected) {
+					return disconnect(ctx)
+				}
 				return "", c.exit
 			})
 			if r := s.call("offline", step(s.order(migration.Live), migration.Send)); (r.Error == "") != c.sent || r.Retry != c.retry {

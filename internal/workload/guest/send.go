@@ -129,7 +129,7 @@ func (g *guest) transfer(ctx context.Context, order *migration.Order, d departur
 	state, err := g.settle(ctx)
 	switch {
 	case err != nil: // the polls go on with it
-	case state == sent && (order.Kind == migration.Quick && d.wasWritten() || order.Kind == migration.Live && tool.ExitStatus(failure) < 0):
+	case state == sent && (order.Kind == migration.Quick && d.wasWritten() || order.Kind == migration.Live && !isRefusal(failure)):
 		return g.killRemains(ctx) // only the answer was lost
 	case state == sent: // libvirt has refused this command, so the migration was another's
 		return errors.Join(failure, removeFile(g.departureFile()))

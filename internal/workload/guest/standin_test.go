@@ -38,6 +38,13 @@ var errRefused = &types.Exit{Status: 1}
 
 func refuse(context.Context) (string, error) { return "error: refused", errRefused }
 
+// errDisconnected has the same exit status as a refusal. Only the output of disconnect differs.
+var errDisconnected = fmt.Errorf("disconnected: %w", &types.Exit{Status: 1})
+
+func disconnect(context.Context) (string, error) {
+	return "error: End of file while reading data: Input/output error", errDisconnected
+}
+
 const standInDomain = `<domain type='qemu'><name>g</name><uuid>u</uuid><metadata>%s</metadata><memory>1024</memory>
 <os><type arch='x86_64' machine='%s'>hvm</type></os><cpu mode='custom'><model>qemu64</model></cpu><devices>
 <disk type='file'><driver type='raw'/><source file='%s/disk'/><target dev='vda'/><shareable/></disk>

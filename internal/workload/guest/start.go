@@ -34,7 +34,7 @@ func (g *guest) launch(ctx context.Context) error {
 	}
 	for _, command := range commands {
 		_, err := g.virsh(ctx, append(command, g.domain)...)
-		if tool.ExitStatus(err) > 0 {
+		if isRefusal(err) {
 			_ = os.Remove(g.startRecord()) // if it stays, the stop only asks once more
 		}
 		if err != nil {
