@@ -97,7 +97,8 @@ type guest struct {
 	offered offered
 	probes  probes
 
-	halted tool.Symptom // the guest is paused
+	halted   tool.Symptom // the guest is paused or frozen
+	activity activity
 
 	mu     sync.Mutex // guards what follows
 	silent time.Time  // since when libvirtd has been unreachable, or zero
@@ -193,8 +194,7 @@ func (g *guest) healthy(ctx context.Context) error {
 		_ = g.noteArrival(false) // otherwise the next poll tries again
 	}
 	if err == nil {
-		g.showPaused(state == pausedByDisk)
-		g.halted.Note(g.env, "guest", g.haltedBy(state))
+		g.noteState(ctx, state)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -213,25 +213,6 @@ func (g *guest) healthy(ctx context.Context) error {
 		return fmt.Errorf("the guest has no process, and libvirt cannot say why: %w", err)
 	}
 	return &tool.Error{Tool: "libvirt", Err: err}
-}
-
-// pausedByDisk is the state of a guest that cannot write.
-const pausedByDisk = "paused (I/O error)"
-
-// haltedBy returns the trouble of a guest in the given state, or the zero Trouble if it runs.
-func (g *guest) haltedBy(state string) types.Trouble {
-	t := types.Trouble{Kind: types.CannotServe, Text: "the guest is " + state}
-	switch {
-	case state == pausedByDisk:
-		t.Text, t.Advice = "the guest is paused, because its disk cannot be written", "make room; then, "+g.command("resume")
-	case strings.HasPrefix(state, "paused"):
-		t.Advice = "unless a backup or a snapshot is being made, " + g.command("resume")
-	case strings.HasPrefix(state, "pmsuspended"):
-		t.Text, t.Advice = "the guest has gone to sleep", g.command("dompmwakeup")
-	default:
-		return types.Trouble{}
-	}
-	return t
 }
 
 // left reports whether a guest that was online here and is no longer running was migrated, and if
@@ -254,21 +235,6 @@ func (g *guest) left(ctx context.Context, asked bool) (bool, error) {
 		g.env.Publish(types.Properties{migratedFrom: g.node})
 	}
 	return migrated, err
-}
-
-// showPaused shows in the status that the hypervisor has paused a guest that cannot write. That is
-// not a failure: the guest can continue once there is space, and a restart would lose its memory.
-func (g *guest) showPaused(paused bool) {
-	g.mu.Lock()
-	changed := g.paused != paused
-	g.paused = paused
-	g.mu.Unlock()
-	switch {
-	case changed && paused:
-		g.env.Status("the guest is paused, since its disk cannot be written: make room, then virsh resume "+g.domain, 0)
-	case changed:
-		g.env.Status("", 0)
-	}
 }
 
 func (g *guest) start(ctx context.Context) error {

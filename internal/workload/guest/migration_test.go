@@ -224,9 +224,9 @@ func TestPollResumesSource(t *testing.T) {
 	s.on("resume", nil)
 	s.must("poll", nil)
 	s.wantState("running")
-	s.set(pausedByDisk)
+	s.set("paused (api error)")
 	s.must("poll", nil)
-	s.wantState(pausedByDisk)
+	s.wantState("paused")
 }
 
 // A job that gets no further is aborted, but one that is only slow is not.
