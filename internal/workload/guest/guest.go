@@ -123,7 +123,7 @@ func (g *guest) processes() []int {
 	if !g.isSystemQEMU() {
 		return nil
 	}
-	return qemuProcesses(g.domain)
+	return trackQEMU(g.domain)
 }
 
 func (g *guest) isSystemQEMU() bool {
@@ -319,12 +319,13 @@ func (g *guest) stop(ctx context.Context, force bool) error {
 	if err := g.awaitStart(ctx); err != nil {
 		return err
 	}
+	g.processes() // record QEMU while libvirt still names it
 	running, err := retryLibvirt(ctx, g.active)
 	asked := false
 	if err == nil && running {
 		asked, err = g.end(ctx, force)
 	}
-	if err == nil && force { // libvirt may have lost track of QEMU
+	if err == nil { // libvirt may have lost track of QEMU, or of a thread that waits for its storage
 		err = tool.KillUntilGone(ctx, func() ([]int, error) { return g.processes(), nil })
 	}
 	// It may have been migrated since the last poll, or during the shutdown.

@@ -3,8 +3,12 @@ package guest
 import (
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/prometheus/procfs"
 
 	"clusd/internal/workload/tool"
 )
@@ -18,13 +22,63 @@ func qemuNames(domain string) []string {
 	return []string{name + ",", name + "\x00"}
 }
 
-// qemuProcesses returns the QEMU that runs a domain of qemu:///system, if there is one. The name
+// process identifies a process, although its PID may be used again.
+type process struct {
+	PID     int    `json:"pid"`
+	Started uint64 `json:"started"` // in clock ticks since the boot
+}
+
+// identify returns the process with a PID, and reports whether any of its threads has not ended.
+func identify(pid int) (p process, lives bool) {
+	proc, err := procfs.NewProc(pid)
+	if err != nil {
+		return p, false
+	}
+	stat, err := proc.Stat()
+	ended := stat.State == "Z" && stat.NumThreads < 2
+	return process{PID: pid, Started: stat.Starttime}, err == nil && !ended
+}
+
+func (p process) hasEnded() bool {
+	now, lives := identify(p.PID)
+	return !lives || now != p
+}
+
+// currentQEMU returns the process that libvirt's PID file names, if that runs the domain. The name
 // alone would also match the guest of a user's own libvirt.
-func qemuProcesses(domain string) []int {
+func currentQEMU(domain string) (p process, found bool) {
 	b, _ := os.ReadFile("/run/libvirt/qemu/" + domain + ".pid") // on failure, Atoi fails below
 	pid, err := strconv.Atoi(strings.TrimSpace(string(b)))
-	if err != nil || !tool.CommandLineHas(fmt.Sprintf("/proc/%d/cmdline", pid), qemuNames(domain)) {
-		return nil
+	if err != nil {
+		return p, false
 	}
-	return []int{pid}
+	p, lives := identify(pid)
+	return p, lives && tool.CommandLineHas(fmt.Sprintf("/proc/%d/cmdline", pid), qemuNames(domain))
+}
+
+// trackQEMU returns the PIDs of a domain of qemu:///system, and records them for later calls.
+//
+// A QEMU that is ending has no command line, and libvirt removes its PID file. But a thread may still
+// wait for its storage, and write to it later. Only the record finds such a process.
+func trackQEMU(domain string) (pids []int) {
+	file := filepath.Join(tool.MarkerDir, domain+".qemu")
+	var recorded []process
+	if r := readRecord[[]process](file); r != nil {
+		recorded = *r
+	}
+	living := slices.DeleteFunc(slices.Clone(recorded), process.hasEnded)
+	if p, found := currentQEMU(domain); found && !slices.Contains(living, p) {
+		living = append(living, p)
+	}
+	switch { // after a failure, the next call tries again
+	case slices.Equal(living, recorded):
+	case len(living) == 0:
+		_ = removeFile(file)
+	default:
+		_ = writeRecord(file, living)
+	}
+	for _, p := range living {
+		pids = append(pids, p.PID)
+	}
+	return pids
 }

@@ -207,4 +207,4 @@ func (s *standIn) arrive(ticket, state string) {
 	s.set(state)
 }
 
-func (s *standIn) hasQEMU() bool { return len(qemuProcesses("g")) > 0 }
+func (s *standIn) hasQEMU() bool { return len(trackQEMU("g")) > 0 }
