@@ -13,9 +13,9 @@ import (
 )
 
 // shell runs commands with the mounts of a node.
-func (l lab) shell(tb testing.TB, n *nodes.Node, format string, args ...any) {
+func (l lab) shell(tb testing.TB, n *nodes.Node, script string) {
 	tb.Helper()
-	_, err := l.On(n).Run(fmt.Sprintf(format, args...))
+	_, err := l.On(n).Run(script)
 	check(tb, err)
 }
 
