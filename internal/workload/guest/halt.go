@@ -18,7 +18,7 @@ import (
 // pausedByDisk is the state of a guest whose disk has failed a request.
 const pausedByDisk = "paused (I/O error)"
 
-// noteState reports whether the guest is halted, and resumes one that its storage has paused.
+// noteState sets or clears the trouble of a halted guest, and resumes one that its disk has paused.
 func (g *guest) noteState(ctx context.Context, state string) {
 	g.showPaused(state == pausedByDisk)
 	t := g.haltedBy(state)
@@ -29,8 +29,8 @@ func (g *guest) noteState(ctx context.Context, state string) {
 		}
 	}
 	g.halted.Note(g.env, "guest", t)
-	// QEMU repeats the request, and pauses again if that fails. The recovery from a migration does
-	// its own resume.
+	// After a resume, QEMU repeats the failed disk request, and pauses again if that still fails.
+	// After a failed migration, completeRecovery resumes the guest instead.
 	if state == pausedByDisk && g.departure() == nil {
 		_, _ = g.virsh(ctx, "resume", g.domain) // the next poll tries again
 	}

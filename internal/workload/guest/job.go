@@ -22,7 +22,7 @@ type job struct {
 	active           bool
 	total, remaining uint64 // bytes of memory; total is 0 until the transfer begins
 	sent             uint64 // bytes of memory in all rounds
-	round            uint64 // each round sends what the guest has changed during the one before
+	round            uint64 // counts from 1; a round sends what has changed during the one before
 	throttle         uint64 // the percentage of the guest's CPU time that QEMU withholds
 }
 
@@ -68,7 +68,7 @@ func (g *guest) job(ctx context.Context) (job, error) {
 func (g *guest) supervise(ctx context.Context, order *migration.Order, command []string) (failure, abort error) {
 	ctx, kill := context.WithCancel(ctx)
 	defer kill()
-	transfer := newProgress()
+	rounds := newProgress()
 	var reported uint32
 	endReports := every(ctx, jobInterval, func(ctx context.Context) {
 		ctx, cancel := tool.PollContext(ctx)
@@ -77,7 +77,7 @@ func (g *guest) supervise(ctx context.Context, order *migration.Order, command [
 		if err != nil || !j.active {
 			return
 		}
-		transfer.note(j)
+		rounds.note(j)
 		if j.percent() > reported { // it falls at the start of each round
 			reported = j.percent()
 			g.report(reported)
@@ -86,7 +86,7 @@ func (g *guest) supervise(ctx context.Context, order *migration.Order, command [
 	var deadline time.Time
 	endChecks := every(ctx, permitInterval, func(ctx context.Context) {
 		if abort == nil {
-			abort, deadline = transfer.stall(g.pendingTimeout()), time.Now().Add(abortTimeout)
+			abort, deadline = rounds.stall(g.pendingTimeout()), time.Now().Add(abortTimeout)
 			if !permitted(order) {
 				abort = errCancelled
 			}

@@ -129,7 +129,7 @@ func (g *guest) transfer(ctx context.Context, order *migration.Order, d departur
 	state, err := g.settle(ctx)
 	switch {
 	case err != nil: // the polls go on with it
-	case state == sent && (order.Kind == migration.Quick && d.wasWritten() || order.Kind == migration.Live && !isRefusal(failure)):
+	case state == sent && sentByOwnCommand(order.Kind, d, failure):
 		return g.killRemains(ctx) // only the answer was lost
 	case state == sent: // libvirt has refused this command, so the migration was another's
 		return errors.Join(failure, removeFile(g.departureFile()))
@@ -140,6 +140,14 @@ func (g *guest) transfer(ctx context.Context, order *migration.Order, d departur
 		return fmt.Errorf("the guest is %s: %w", state, failure)
 	}
 	return cmp.Or(abort, failure)
+}
+
+// sentByOwnCommand reports whether a command whose virsh has failed is the one that sent the guest.
+func sentByOwnCommand(kind migration.Kind, d departure, failure error) bool {
+	if kind == migration.Quick {
+		return d.wasWritten()
+	}
+	return !isRefusal(failure)
 }
 
 // killRemains returns once the QEMU of a guest that has been sent is gone.
