@@ -10,6 +10,8 @@ import (
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/workload/tool"
 )
 
 // podman answers from its records, which can be wrong, and it can hang. This file finds a
@@ -43,7 +45,7 @@ func containerProcesses(ids []string) ([]int, error) {
 // waits for a device.
 func inContainer(p procfs.Proc, ids []string) (bool, error) {
 	stat, err := p.Stat()
-	if err != nil || stat.State == "Z" && stat.NumThreads < 2 {
+	if err != nil || tool.HasEnded(stat) {
 		return false, err
 	}
 	if stat.Comm == "conmon" {

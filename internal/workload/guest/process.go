@@ -35,8 +35,7 @@ func identify(pid int) (p process, lives bool) {
 		return p, false
 	}
 	stat, err := proc.Stat()
-	ended := stat.State == "Z" && stat.NumThreads < 2
-	return process{PID: pid, Started: stat.Starttime}, err == nil && !ended
+	return process{PID: pid, Started: stat.Starttime}, err == nil && !tool.HasEnded(stat)
 }
 
 func (p process) hasEnded() bool {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/procfs"
+
 	"clusd/internal/host/grace"
 	"clusd/resmon/types"
 )
@@ -25,6 +27,10 @@ func CommandLineHas(file string, words []string) bool {
 	b, _ := os.ReadFile(file) // it may have exited
 	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(string(b), w) })
 }
+
+// HasEnded reports whether all threads of a process have ended. The kernel calls a process a zombie
+// as soon as its main thread has.
+func HasEnded(stat procfs.ProcStat) bool { return stat.State == "Z" && stat.NumThreads < 2 }
 
 // KillUntilGone kills the processes that find returns, until there are none.
 func KillUntilGone(ctx context.Context, find func() ([]int, error)) error {
