@@ -346,13 +346,17 @@ func (g *guest) end(ctx context.Context, force bool) (asked bool, err error) {
 		g.completeRecovery(ctx)
 	}
 	_, refused := g.virsh(ctx, verb, g.domain)
+	asked = refused == nil
+	if verb == "shutdown" && errors.Is(refused, errNoAnswer) { // the loop repeats the request
+		refused = nil
+	}
 	forceAfter := min(forceOffTimeout, g.pendingTimeout()/2)
 	again := time.NewTicker(shutdownInterval)
 	defer again.Stop()
 	for begun := time.Now(); ; {
 		running, err := retryLibvirt(ctx, g.active)
 		if err != nil || !running {
-			return refused == nil, err
+			return asked, err
 		}
 		if verb == "shutdown" && action == uint32(forceOff) && (refused != nil || time.Since(begun) > forceAfter) {
 			return g.end(ctx, true)
@@ -362,7 +366,7 @@ func (g *guest) end(ctx context.Context, force bool) (asked bool, err error) {
 		}
 		select {
 		case <-ctx.Done():
-			return true, fmt.Errorf("the guest does not shut down: %w", context.Cause(ctx))
+			return asked, fmt.Errorf("the guest does not shut down: %w", context.Cause(ctx))
 		case <-again.C:
 			g.completeRecovery(ctx)
 			_, _ = g.virsh(ctx, verb, g.domain) // it fails if the guest has just ended

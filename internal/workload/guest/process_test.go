@@ -90,3 +90,18 @@ func TestStartWithoutAnswerStaysPending(t *testing.T) {
 	s.must("online", nil)
 	s.wantState("running")
 }
+
+// A request to shut down whose answer was lost does not fail the stop, which would turn the guest off.
+func TestShutdownWithoutAnswerGoesOn(t *testing.T) {
+	s := newStandIn(t)
+	s.on("shutdown", func(ctx context.Context) (string, error) {
+		s.on("list", func(context.Context) (string, error) { // the guest runs for one more poll
+			s.on("list", nil)
+			s.set("shut off (shutdown)")
+			return "g", nil
+		})
+		return disconnect(ctx)
+	})
+	s.must("offline", nil)
+	s.wantState("shut off (shutdown)")
+}
