@@ -37,14 +37,22 @@ func (l lab) waitStatus(tb testing.TB, text string, printed bool) {
 	})
 }
 
-// A guest that a full disk has paused continues by itself when there is room.
+// A guest that a full disk has paused continues by itself when there is room, except in
+// maintenance mode.
 func TestGuestContinuesAfterFullDisk(t *testing.T) {
 	l := startLab(t)
 	g, n := l.AddGuest(t, guestlab.GuestOptions{Name: "Web", Storage: guestlab.PhysicalDisk}), l.Nodes[0]
 	l.shell(t, n, `cd /srv/Web; virsh -c qemu:///system suspend Web; fallocate --punch-hole -l 1M disk.img; sync
 for size in 1M 4K 1K; do dd if=/dev/zero of=fill$size bs=$size || sync; done; virsh -c qemu:///system resume Web`)
 	l.waitStatus(t, "its disk cannot be written", true)
+	l.ctl(t, "group", "maintenance", g.Name, "on")
+	time.Sleep(2 * time.Second) // a running poll ends
 	l.shell(t, n, "rm /srv/Web/fill*")
+	time.Sleep(12 * time.Second) // two polls would be due
+	if state, err := l.On(n).Virsh("domstate", g.Name); state != "paused" {
+		t.Errorf("in maintenance mode, the guest is %q: %v", state, err)
+	}
+	l.ctl(t, "group", "maintenance", g.Name, "off")
 	l.waitStatus(t, "its disk cannot be written", false)
 	g.WaitOn(t, n)
 	g.WantBoots(t, 1)
@@ -66,6 +74,15 @@ func TestFrozenQEMU(t *testing.T) {
 	for _, g := range []*guestlab.Guest{healthy, frozen} {
 		g.WaitOn(t, l.Nodes[0])
 		g.WantBoots(t, 1)
-		g.Remove(t)
 	}
+
+	// The other advice boots the guest again.
+	const destroy = "virsh -c qemu:///system destroy Web"
+	l.shell(t, l.Nodes[0], "kill -STOP $(cat /run/libvirt/qemu/Web.pid)")
+	l.waitStatus(t, destroy, true)
+	l.shell(t, l.Nodes[0], destroy)
+	frozen.WaitOn(t, nil)
+	frozen.WantBoots(t, 2)
+	healthy.Remove(t)
+	frozen.Remove(t)
 }

@@ -25,7 +25,7 @@ func (g *guest) noteState(ctx context.Context, state string) {
 	if pid := g.frozenQEMU(); pid != 0 && strings.HasPrefix(state, "running") {
 		t = types.Trouble{
 			Kind: types.CannotServe, Text: "the guest is frozen: libvirt calls it running, but its QEMU uses no CPU time",
-			Advice: fmt.Sprintf("if a signal has stopped QEMU, run kill -CONT %d on %s; otherwise restart the resource", pid, g.node),
+			Advice: fmt.Sprintf("if a signal has stopped QEMU, run kill -CONT %d on %s; otherwise, to turn the guest off, %s", pid, g.node, g.command("destroy")),
 		}
 	}
 	g.halted.Note(g.env, "guest", t)
