@@ -247,6 +247,8 @@ function Test-Running {
     Step 'Suspend-ClusterNode' {
         Suspend-ClusterNode @on -Name $last -Drain -Confirm:$false
         Expect { "$((Get-ClusterGroup @on -Name $group).OwnerNode)" -ne $last }
+        # The drain may also move the cluster's name, which a later step needs.
+        Expect { $name = Get-ClusterResource @on -Name 'Cluster Name'; $name.State -eq 'Online' -and "$($name.OwnerNode)" -ne $last } 120
     } $several
     Step 'Resume-ClusterNode' { Resume-ClusterNode @on -Name $last; Expect { (Get-ClusterNode @on -Name $last).State -eq 'Up' } } $several
     Step 'Stop-ClusterGroup' { Stop-ClusterGroup @on -Name $group -Wait 60; Expect { (Get-ClusterGroup @on -Name $group).State -eq 'Offline' } }
