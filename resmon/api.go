@@ -45,7 +45,7 @@ type Options struct {
 	// 0 is one minute; a negative value turns suspension off.
 	SuspendLimit time.Duration
 	// Adopt keeps the resources of a previous clusd running, if its guardian is still alive.
-	// Otherwise they are stopped.
+	// Otherwise they are stopped, except for those in Status.Frozen.
 	Adopt bool
 
 	SelfFence FenceAction
@@ -111,6 +111,7 @@ type Command struct {
 	// Routine marks a Check that nothing waits for. Any later command interrupts it, it ends after
 	// 30 s without harm to its host, and the monitor does not remember what it finds.
 	Routine bool
+	Thaw    *Thaw // for an Online that continues a Frozen resource
 }
 
 // EventKind says what happened.
@@ -199,6 +200,7 @@ type Status struct {
 	Locked    bool // the guardian's memory is locked
 	Hosts     []HostStatus
 	Leftovers []string // resources that could not be proved stopped
+	Frozen    []Frozen // resources that wait for a Thaw; a Check finds them stopped
 
 	Suspended          []string      // resources that are suspended now
 	Suspensions        uint64        // since the monitor started

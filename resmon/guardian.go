@@ -72,15 +72,19 @@ func (m *Monitor) connectGuardian(ctx context.Context) (*guardian, error) {
 	}
 }
 
-// takeOver adopts the guardian of an earlier clusd, or else has it stop everything. It kills a
-// guardian that hangs, and then fails.
+// takeOver adopts the guardian of an earlier clusd after a reload, or if it keeps guests frozen. Any
+// other guardian is told to stop everything. takeOver kills a guardian that hangs, and then fails.
 func (m *Monitor) takeOver(ctx context.Context, conn *net.UnixConn, g *guardian) (adopted bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watch sync.WaitGroup
 	defer watch.Wait()
 	defer cancel()
 	watch.Go(func() { m.o.watchEarlier(ctx, conn, g.link) })
-	if m.o.Adopt && g.link.Call(ctx, guard.OpHello, m.settings(), &g.welcome) == nil {
+	greeting := guard.OpSucceed
+	if m.o.Adopt {
+		greeting = guard.OpHello
+	}
+	if g.link.Call(ctx, greeting, m.settings(), &g.welcome) == nil {
 		g.process = openProcess(g.welcome.Process)
 		return true, nil
 	}

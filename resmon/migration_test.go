@@ -26,6 +26,8 @@ import (
 //   - "crash": Send reports a failure
 //   - "sick": polls fail
 //   - "unbegun": Online fails with RetryUnspent before it begins
+//
+// With the property Freezes, it can be suspended.
 type fileGuests struct{}
 
 type fileGuest struct {
@@ -34,7 +36,11 @@ type fileGuest struct {
 }
 
 func (fileGuests) Open(env types.Env, r types.Resource) (types.Instance, error) {
-	return &fileGuest{env, r.Properties.Text("Dir")}, nil
+	g := &fileGuest{env, r.Properties.Text("Dir")}
+	if r.Properties.Number("Freezes") == 1 {
+		return freezingGuest{g}, nil
+	}
+	return g, nil
 }
 
 func (g *fileGuest) has(name string) bool {

@@ -118,6 +118,7 @@ func Start(ctx context.Context, o Options) (*Monitor, error) {
 		m.events.close()
 		return nil, fmt.Errorf("adopt resources: %w", err)
 	}
+	m.inherit(g.welcome.Frozen)
 	m.noteAllUnused()
 	m.reportLeft(g.welcome.Left)
 	m.reportLate(guard.TakeLateStops(o.Dir)...)
@@ -428,6 +429,9 @@ func (m *Monitor) Status() Status {
 		}
 		if slot.stuck {
 			s.Leftovers = append(s.Leftovers, id)
+		}
+		if slot.isFrozen() {
+			s.Frozen = append(s.Frozen, *slot.frozen)
 		}
 	}
 	for name, h := range m.hosts {

@@ -58,6 +58,9 @@ type slot struct {
 	hostLoss      string                  // how its host has ended, until a new one takes it over
 	endReadoption context.CancelCauseFunc // interrupts a new host that is doing that, or nil
 
+	frozen    *Frozen // valid while online: it waits for a Thaw
+	inherited bool    // its host has the configuration of a clusd that has died
+
 	received string // the ticket of the live migration whose copy may wait here; valid while dirty
 
 	text        string
@@ -213,8 +216,8 @@ func (s *slot) work() {
 			s.queue = s.queue[1:]
 			ctx, cancel := context.WithCancelCause(m.ctx)
 			s.current, s.cancel = &c, cancel
-			if c.Kind != Check || s.host == nil || c.Routine {
-				s.spec = c.Resource
+			if open := s.host != nil && !s.inherited; c.Kind != Check || !open || c.Routine {
+				s.spec, s.inherited = c.Resource, false
 			}
 			m.mu.Unlock()
 			e := s.carryOut(ctx, c)
@@ -251,6 +254,9 @@ func withReason(reason string, err error) string {
 
 // carryOut runs a command. m.mu is not held, here and below.
 func (s *slot) carryOut(ctx context.Context, c Command) Event {
+	if e, done := s.whileFrozen(ctx, c); done {
+		return e
+	}
 	var err error
 	switch c.Kind {
 	case Open:

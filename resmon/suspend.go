@@ -68,7 +68,9 @@ func (m *Monitor) held(op string, h guard.Held) {
 	case guard.OpSuspended:
 		m.events.add(Event{Kind: Suspended, Resources: h.IDs, Reason: h.Reason})
 	case guard.OpResumed:
-		m.events.add(Event{Kind: Resumed, Resources: h.IDs, Reason: h.Reason, Duration: time.Since(record.began)})
+		if ids := m.withoutThawed(h.IDs); len(ids) > 0 {
+			m.events.add(Event{Kind: Resumed, Resources: ids, Reason: h.Reason, Duration: time.Since(record.began)})
+		}
 	}
 }
 

@@ -55,6 +55,7 @@ func (s *slot) bringOnline(ctx context.Context, c Command) Event {
 		if s.host != nil {
 			s.online, s.adopted, s.number, s.failure, s.stuck = true, false, c.Number, "", false
 			s.blameless, s.halted = false, false
+			s.frozen = nil
 			if f := s.failedAs; f != nil && f.GetNumber() == c.Number {
 				s.failure = f.GetReason() // handled after this command
 			}

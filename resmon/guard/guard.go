@@ -66,6 +66,7 @@ type guardian struct {
 	logs          chan Log
 	reviews       chan struct{}   // signals the loop to check the holds again
 	left          chan *link.Conn // links to clusd that have ended
+	restarts      chan restart    // requests of a clusd that follows a dead one
 	quit          chan struct{}   // closed when clusd has asked the guardian to exit
 	quitting      sync.Once
 	reportCtx     context.Context // cancelled when a new clusd takes over reporting to the other nodes
@@ -123,6 +124,7 @@ func newGuardian(o Options) (*guardian, error) {
 	g := &guardian{
 		options: o, reaper: r, alarm: a, logs: make(chan Log, 256), left: make(chan *link.Conn, 16), quit: make(chan struct{}), scanning: make(chan struct{}, 1),
 		reviews: make(chan struct{}, 1), entries: map[string]*Entry{}, hosts: map[string]*hosting{}, server: -1,
+		restarts: make(chan restart),
 	}
 	if o.Reboot == nil {
 		g.options.Reboot = g.reset
@@ -186,8 +188,11 @@ func (g *guardian) loop() error {
 			again = g.leaseEnds()
 			next = time.Now().Add(endAgain << min(cut, endCuts))
 		case conn := <-g.left:
-			if g.clusdLeft(conn) {
-				return g.end("clusd has died")
+			if !g.clusdLeft(conn) {
+				continue
+			}
+			if restarted, err := g.end("clusd has died"); !restarted {
+				return err
 			}
 		case <-g.quit:
 			return g.finish()
@@ -220,9 +225,9 @@ func (g *guardian) deadline() int64 {
 	return end
 }
 
-// clusdLeft handles the end of a link and reports whether clusd is gone for good. After that, no
-// clusd may start anything, because the other nodes are about to be told that this node has
-// stopped.
+// clusdLeft handles the end of a link and reports whether clusd is gone for good. After that,
+// nothing may start under its lease, because the other nodes are about to be told that this node
+// has stopped.
 func (g *guardian) clusdLeft(conn *link.Conn) (gone bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -240,25 +245,36 @@ func (g *guardian) clusdLeft(conn *link.Conn) (gone bool) {
 	return gone
 }
 
-// end stops everything, reports to the other nodes, and finishes.
-func (g *guardian) end(reason string) error {
+// end stops everything, reports to the other nodes, and finishes. If it can freeze guests instead,
+// it first waits for the next clusd, and returns true if that has taken over.
+func (g *guardian) end(reason string) (restarted bool, err error) {
 	g.mu.Lock()
 	ready := g.ready
 	g.mu.Unlock()
 	if !ready {
-		return errors.New("clusd died before anything was started; the next clusd will stop any leftover resources")
+		return false, errors.New("clusd died before anything was started; the next clusd will stop any leftover resources")
 	}
+	ctx, cancel := context.WithCancel(g.reportCtx)
+	defer cancel()
 	reported := make(chan struct{})
 	go func() {
 		defer close(reported)
-		g.reportServerDead()
+		g.reportServerDead(ctx)
 	}()
+	g.freezeGuests()
 	g.stopGently(reason)
-	if g.stopUntilDone(reason, g.deadline()) {
-		g.reportStopped()
+	stopped := g.stopUntilDone(g.stopAwake, reason)
+	if g.waitEnd() != 0 {
+		if stopped && g.awaitRestart(ctx) {
+			return true, nil
+		}
+		stopped = g.stopUntilDone(g.stopAll, reason)
+	}
+	if stopped {
+		g.reportStopped(ctx)
 	}
 	g.awaitReport(reported)
-	return g.finish()
+	return false, g.finish()
 }
 
 // finish removes the guardian's files and cgroups. If the watchdog is about to fire, it blocks
@@ -317,10 +333,11 @@ func (g *guardian) fromClusd(l *link.Conn, m link.Message) {
 	attached := g.clusd == l || m.Op == OpLease && !g.begun
 	free, ready := g.clusd == nil || g.detached, g.ready
 	g.mu.Unlock()
+	greets := m.Op == OpHello || m.Op == OpSucceed
 	switch {
 	case m.Op == OpPing:
 		l.Reply(m, nil, nil)
-	case !attached && m.Op != OpHello && (m.Op != OpStop || !free):
+	case !attached && !greets && (m.Op != OpStop || !free):
 		l.Reply(m, nil, errors.New("say hello first"))
 	case m.Op == OpStop:
 		g.quitting.Do(func() { go g.stopAndQuit(l, m) })
@@ -352,11 +369,20 @@ func (g *guardian) handleSlow(l *link.Conn, m link.Message) (any, error) {
 	var h HostReply
 	var e Entry
 	var p Peers
+	var t Thaw
 	err := fmt.Errorf("unknown message %q", m.Op)
 	switch m.Op {
 	case OpHello:
 		if err = m.Decode(&s); err == nil {
 			return g.hello(l, s)
+		}
+	case OpSucceed:
+		if err = m.Decode(&s); err == nil {
+			return g.succeed(l, s)
+		}
+	case OpThaw:
+		if err = m.Decode(&t); err == nil {
+			err = g.allowThaw(t)
 		}
 	case OpHost:
 		if err = m.Decode(&h); err == nil {

@@ -485,7 +485,7 @@ func TestMakesWay(t *testing.T) {
 		begun, done := time.Now(), make(chan struct{})
 		go func() {
 			defer close(done)
-			g.reportStopped()
+			g.reportStopped(g.reportCtx)
 			g.awaitReport(make(chan struct{}))
 		}()
 		synctest.Wait()

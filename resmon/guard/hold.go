@@ -36,7 +36,7 @@ func (g *guardian) due(id string) (at int64, runs bool) {
 	return g.lease.Until, true
 }
 
-// spared reports whether a resource is suspended or stopping cleanly. g.mu is held.
+// spared reports whether a resource is suspended, waiting or stopping cleanly. g.mu is held.
 func (g *guardian) spared(id string) bool {
 	h := g.holds[id]
 	return h != nil && h.state != guardrules.Killing
@@ -98,7 +98,7 @@ func (g *guardian) drop(id string) (held bool) {
 func (g *guardian) situation() guardrules.Situation {
 	s := guardrules.Situation{
 		Now: Now(), Lease: g.runLease(), Killing: g.stopping, Barred: g.over || g.retrying,
-		CanSuspend: g.SuspendLimit > 0 && g.root.Cgroup != "" && !g.detached && !g.over,
+		CanSuspend: g.canFreeze() && !g.over,
 	}
 	for _, e := range sorted(g.entries) {
 		r := guardrules.Resource{ID: e.ID, Group: e.Group, Suspendable: e.suspendable(), Part: e.Part, StopTime: e.StopTime}
@@ -122,7 +122,7 @@ func (g *guardian) entriesOf(ids []string) []Entry {
 // groupSpared reports whether a resource of a group is suspended or stopping cleanly. g.mu is held.
 func (g *guardian) groupSpared(group string) bool {
 	for id, h := range g.holds {
-		if h.state != guardrules.Killing && g.entries[id].Group == group {
+		if h.state != guardrules.Killing && !g.waiting(id) && g.entries[id].Group == group {
 			return true
 		}
 	}

@@ -98,7 +98,7 @@ func (g *guardian) enter(id string, change func(old *Entry) (Entry, error)) (err
 		err = errLeaseOver // this group has not been resumed yet
 	}
 	if err == nil {
-		if old != nil && old.Number != e.Number { // a new run
+		if old != nil && old.Number != e.Number && !g.waiting(id) { // a new run
 			delete(g.holds, id)
 		}
 		g.entries[id] = &e

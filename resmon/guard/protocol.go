@@ -13,6 +13,8 @@ const (
 	Version = 1
 
 	OpHello     = "hello"               // C request: Settings; reply Welcome. Always first
+	OpSucceed   = "succeed"             // C request: like OpHello, but only if guests wait for the next clusd
+	OpThaw      = "thaw"                // C request: Thaw. The resource resumes under a lease of Thaw.To
 	OpLease     = "lease"               // C request: Lease; empty reply
 	OpPing      = "ping"                // C request, also before OpHello: any reply shows that G is alive
 	OpHost      = "host"                // C request: HostRequest; reply HostReply. Finds or starts a host
@@ -84,6 +86,19 @@ type Welcome struct {
 	Hosts     []HostReply // running hosts
 	Left      []Result    // results for the entries in an earlier guardian's journal
 	Refusals  bool        // it sends OpRefused; false from an older guardian
+	Frozen    []Frozen    `json:",omitempty"` // after OpSucceed
+}
+
+// Frozen is a resource that the guardian has frozen when clusd died.
+type Frozen struct {
+	ID, Group   string
+	Incarnation uint64 // whose lease it ran under
+}
+
+// Thaw passes a Frozen resource from the incarnation that it ran under to another.
+type Thaw struct {
+	ID       string
+	From, To uint64
 }
 
 // Lease is the end of the run lease in nanoseconds of CLOCK_BOOTTIME.

@@ -60,7 +60,7 @@ func (g *guardian) report() (Reporter, uint64, int) {
 }
 
 // reportServerDead notifies the other nodes as soon as the clusd process has exited.
-func (g *guardian) reportServerDead() {
+func (g *guardian) reportServerDead(ctx context.Context) {
 	r, incarnation, server := g.report()
 	if r == nil || incarnation == 0 || server < 0 {
 		return
@@ -70,11 +70,11 @@ func (g *guardian) reportServerDead() {
 		if n > 0 {
 			break
 		}
-		if g.reportCtx.Err() != nil || err != nil && !errors.Is(err, unix.EINTR) {
+		if ctx.Err() != nil || err != nil && !errors.Is(err, unix.EINTR) {
 			return
 		}
 	}
-	g.logReportError(r.ServerDead(g.reportCtx, incarnation))
+	g.logReportError(ctx, r.ServerDead(ctx, incarnation))
 }
 
 // awaitReport waits for reportServerDead, which may finish after the resources have stopped. It
@@ -97,18 +97,18 @@ func (g *guardian) awaitReport(reported <-chan struct{}) {
 }
 
 // reportStopped notifies the other nodes that all resources here have stopped.
-func (g *guardian) reportStopped() {
+func (g *guardian) reportStopped(ctx context.Context) {
 	r, incarnation, _ := g.report()
 	if r == nil || incarnation == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(g.reportCtx, reportTime)
+	limited, cancel := context.WithTimeout(ctx, reportTime)
 	defer cancel()
-	g.logReportError(r.Stopped(ctx, incarnation))
+	g.logReportError(ctx, r.Stopped(limited, incarnation))
 }
 
-func (g *guardian) logReportError(err error) {
-	if err != nil && g.reportCtx.Err() == nil {
+func (g *guardian) logReportError(ctx context.Context, err error) {
+	if err != nil && ctx.Err() == nil {
 		g.log("error", "failed to notify the other nodes", map[string]string{"error": err.Error()})
 	}
 }

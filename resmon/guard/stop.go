@@ -33,7 +33,14 @@ const (
 func (g *guardian) stopAll(reason string, deadline int64) []Result {
 	g.mu.Lock()
 	g.doomAll()
-	entries := len(g.entries)
+	g.mu.Unlock()
+	return g.stopDoomed(reason, deadline)
+}
+
+// stopDoomed is stopUnspared, but waits for slow stops of outside work.
+func (g *guardian) stopDoomed(reason string, deadline int64) []Result {
+	g.mu.Lock()
+	entries := len(g.unspared())
 	g.mu.Unlock()
 	results := g.stopUnspared(reason, deadline)
 	if len(results) >= entries {
@@ -474,10 +481,11 @@ func (g *guardian) stopFresh(ctx context.Context, e Entry, deadline int64) (err 
 	return nil
 }
 
-// stopUntilDone repeats stopAll after clusd has died, and reports whether everything has stopped.
-func (g *guardian) stopUntilDone(reason string, deadline int64) bool {
+// stopUntilDone repeats a forced stop after clusd has died, and reports whether it has succeeded.
+func (g *guardian) stopUntilDone(stop func(reason string, deadline int64) []Result, reason string) bool {
+	deadline := g.deadline()
 	for try := range lastTries {
-		if !slices.ContainsFunc(g.stopAll(reason, deadline), unproved) {
+		if !slices.ContainsFunc(stop(reason, deadline), unproved) {
 			return true
 		}
 		time.Sleep(time.Second << try)

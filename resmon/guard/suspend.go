@@ -22,30 +22,51 @@ var errEarlierHost = errors.New("its resource host is of an earlier release")
 // minStep is the least time that a step of suspending or stopping gets, however late it begins.
 const minStep = 50 * time.Millisecond
 
-// suspend freezes groups. It takes at most half of the time until the deadline. A group that is not
-// completely suspended by then is stopped by force. Those of its resources that are frozen have no
-// deadline for that.
-//
-// ranUnder is the lease that ends. A later incarnation's lease can arrive while the groups freeze,
-// and must not resume them.
+// freezing says what becomes of the groups that are frozen.
+type freezing struct {
+	state guardrules.State
+	limit time.Duration // they are killed after that time
+	// The lease that ends. A later incarnation's lease can arrive while the groups freeze, and must
+	// not resume them.
+	ranUnder guardrules.Lease
+	turn     uint64
+}
+
+// suspend freezes groups until their incarnation has a lease again.
 func (g *guardian) suspend(groups [][]Entry, ranUnder guardrules.Lease, turn uint64, deadline int64) {
-	if len(groups) == 0 {
+	g.mu.Lock()
+	limit := time.Duration(g.SuspendLimit)
+	g.mu.Unlock()
+	ids := g.freeze(groups, freezing{state: guardrules.Suspended, limit: limit, ranUnder: ranUnder, turn: turn}, deadline)
+	if len(ids) == 0 {
 		return
+	}
+	time.AfterFunc(limit, g.review)
+	g.notify(OpSuspended, Held{Reason: leaseOver, IDs: ids, Within: int64(limit)})
+	g.log("warn", "suspended resources because the run lease ends", map[string]string{
+		"resources": fmt.Sprint(len(ids)), "before_deadline": remaining(deadline).String(),
+	})
+}
+
+// freeze freezes groups, and returns the resources of those that are completely frozen. It takes at
+// most half of the time until the deadline. Any other group is stopped by force. Those of its
+// resources that are frozen have no deadline for that.
+func (g *guardian) freeze(groups [][]Entry, how freezing, deadline int64) (ids []string) {
+	if len(groups) == 0 {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), max(remaining(deadline)/2, minStep))
 	defer cancel()
-	frozen, errs := g.freezeGroups(ctx, groups, turn)
+	frozen, errs := g.freezeGroups(ctx, groups, how.turn)
 
-	var ids []string
 	g.mu.Lock()
-	limit := time.Duration(g.SuspendLimit)
 	for i, group := range groups {
 		for _, e := range group {
-			h := hold{state: guardrules.Suspended, frozen: true, end: Now() + int64(limit)}
+			h := hold{state: how.state, frozen: true, end: Now() + int64(how.limit)}
 			if errs[i] != nil || g.stopping {
 				h = hold{state: guardrules.Killing, frozen: frozen[e.ID]}
 			}
-			if g.setHold(e, h, ranUnder) && h.state == guardrules.Suspended {
+			if g.setHold(e, h, how.ranUnder) && h.state == how.state {
 				ids = append(ids, e.ID)
 			}
 		}
@@ -57,14 +78,12 @@ func (g *guardian) suspend(groups [][]Entry, ranUnder guardrules.Lease, turn uin
 			g.log("warn", "failed to suspend a group, so it is stopped", map[string]string{"group": group[0].Group, "error": errs[i].Error()})
 		}
 	}
-	if len(ids) > 0 {
-		time.AfterFunc(limit, g.review)
-		g.notify(OpSuspended, Held{Reason: leaseOver, IDs: ids, Within: int64(limit)})
-		g.log("warn", "suspended resources because the run lease ends", map[string]string{
-			"resources": fmt.Sprint(len(ids)), "before_deadline": remaining(deadline).String(),
-		})
-	}
+	return ids
 }
+
+// canFreeze reports whether the machine and the configuration allow a suspension, and no reload or
+// orderly stop is in progress. g.mu is held.
+func (g *guardian) canFreeze() bool { return g.SuspendLimit > 0 && g.root.Cgroup != "" && !g.detached }
 
 // suspendable reports whether freezing the resource's processes and removing its addresses leaves
 // nothing of it active. The kernel goes on writing to a mounted file system.

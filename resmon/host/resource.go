@@ -142,6 +142,9 @@ func (r *resource) begin(ctx context.Context, number uint64, in []byte) (context
 // PENDING, because it may have started partly and must be terminated. It stays IDLE if the type
 // never began the start, since the type may then be unable to terminate it too.
 func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
+	if string(in) == types.Readopt && r.isOn() {
+		return r.renumber(ctx, number)
+	}
 	r.turn.Lock()
 	defer r.turn.Unlock()
 	defer r.announceOutside() // each run has a new entry in the journal

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -156,6 +157,22 @@ func (r *resource) resume(ctx context.Context, number uint64) error {
 		r.fail("failed to resume: " + err.Error())
 	}
 	return err
+}
+
+// renumber passes a run to the Online of a later clusd, once the guardian has resumed it.
+func (r *resource) renumber(ctx context.Context, number uint64) error {
+	if err := r.lockResumed(ctx); err != nil {
+		return err
+	}
+	defer r.turn.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.phase != pb.Phase_ON {
+		return errors.New(cmp.Or(r.reason, "it is not online"))
+	}
+	r.number = number
+	r.changed()
+	return nil
 }
 
 func (r *resource) isSuspended() bool {

@@ -14,6 +14,7 @@ const (
 	Suspended              // frozen until the same incarnation has a lease again
 	Stopping               // being taken offline within its stop time
 	Killing                // being stopped by force; it never resumes
+	Waiting                // frozen since clusd died, until the cluster lets it continue
 )
 
 // Resource is a resource that may be running.
@@ -25,7 +26,7 @@ type Resource struct {
 	StopTime    int64 // how long it may run after the lease, to stop cleanly
 
 	State       State
-	Incarnation uint64 // if Suspended: whose lease it ran under
+	Incarnation uint64 // if Suspended or Waiting: whose lease it ran under
 	Limit       int64  // when its suspension or its stop time ends
 }
 
@@ -65,6 +66,8 @@ func Decide(s Situation) Plan {
 	p := Plan{Expired: map[string]string{}, Ending: s.Lease.Ending(s.Now)}
 	for _, r := range s.Resources {
 		switch {
+		case r.State == Waiting && s.Now >= r.Limit:
+			p.Expired[r.ID] = "the cluster has not let it continue within the suspension limit"
 		case r.State != Suspended:
 		case r.Incarnation != s.Lease.Incarnation || s.Lease.Until == 0:
 			p.Expired[r.ID] = "the cluster has declared this node down"
