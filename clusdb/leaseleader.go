@@ -76,6 +76,15 @@ func (db *DB) LeaseEnding(node uint32, incarnation uint64) bool {
 	return l.leader != nil && l.leader.Ending(db.o.Clock(), lease.NodeID(node), lease.Incarnation(incarnation))
 }
 
+// ServerDied reports whether this node leads, and was told that the clusd of an incarnation has
+// exited. It is only a hint that the machine has outlived that process.
+func (db *DB) ServerDied(node uint32, incarnation uint64) bool {
+	l := &db.leading
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.leader != nil && l.leader.ServerDied(lease.NodeID(node), lease.Incarnation(incarnation))
+}
+
 // setConf publishes the raft membership that holds from the commit index on. It records which
 // entries may have been committed by a single replica, and so be on one disk only.
 func (db *DB) setConf(conf *raftpb.ConfState, committed uint64) {

@@ -211,7 +211,7 @@ func (s *State) adopt(r, g string) {
 			s.editGroup(g).Parked = true
 		}
 		s.detachTicket(r)
-		l.Group = g
+		l.Group, l.Frozen = g, nil
 		s.editResource(r).Sequence++
 		ran := l.At != nil || from != nil && from.Started != 0 && !from.idle() // includes a pending restart
 		if ran && l.Wish == WishNone && c.Online && s.Live.Groups[g].idle() {

@@ -29,6 +29,9 @@ type Event struct {
 	Blameless bool `json:"blameless,omitempty"`
 	// FencesItself accompanies Expired if the node resets itself when a stop outlasts its lease.
 	FencesItself bool `json:"fencesItself,omitempty"`
+	// RestartWait is set, for EventNodeDown, if the machine may have outlived its clusd. Its guardian
+	// keeps guests frozen for that long.
+	RestartWait time.Duration `json:"restartWait,omitempty"`
 
 	Resource string  `json:"resource,omitempty"` // results and health
 	Number   uint64  `json:"number,omitempty"`   // results: the action; health: the Online action
@@ -260,6 +263,9 @@ type Action struct {
 
 	// Ticket makes an Offline send the memory of a guest, and an Online resume the guest from it.
 	Ticket *Ticket `json:"ticket,omitempty"`
+
+	// Thaws makes an Online continue the run that this earlier incarnation has left frozen.
+	Thaws uint64 `json:"thaws,omitempty"`
 
 	// Notice describes the announced operation of a clone that an Online or Offline is part of.
 	Notice *Notice `json:"notice,omitempty"`

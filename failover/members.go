@@ -314,14 +314,15 @@ func (s *State) act(r string, kind ActionKind, at Place, after map[string]uint64
 		s.startClock(r)
 	}
 	ticket := s.ticketFor(r, l.Op)
-	if kind == ActionOnline && ticket == nil {
+	thaws := s.thawFor(r, kind, at)
+	if kind == ActionOnline && ticket == nil && thaws == 0 {
 		l.Offer = nil
 	}
 	l.Why = &Decision{At: s.Now, What: string(kind) + " on " + s.nodeName(at.Node), Reason: why}
 	s.out = append(s.out, Action{
 		Kind: kind, Number: c.Number, Place: at, Resource: r, After: maps.Clone(after), Group: l.Group, Input: l.Input, Reason: why,
 		StopTime: l.StopTime, Mount: l.Mount, Notice: s.noticeFor(r, kind), HandedOver: kind == ActionOnline && s.handedOver(l.Group),
-		Unmounted: kind == ActionOnline && l.Unmounted, Ticket: ticket,
+		Unmounted: kind == ActionOnline && l.Unmounted, Ticket: ticket, Thaws: thaws,
 	})
 }
 
@@ -453,9 +454,12 @@ func (s *State) mayStart(r string, node uint32) bool {
 }
 
 // pausedFor reports whether a node's pause keeps a resource from starting there. It does not keep a
-// migration from ending on the group's owner.
+// migration from ending on the group's owner, or a frozen resource from continuing.
 func (s *State) pausedFor(r string, node uint32) bool {
 	if n := s.Config.Nodes[node]; n == nil || !n.Paused || r == s.Config.Cluster.QuorumResource {
+		return false
+	}
+	if s.Live.Resources[r].Frozen.thawsOn(node) {
 		return false
 	}
 	return !s.migrationOf(r).in(migration.Resuming, migration.Returning) || s.Live.Groups[s.Live.Resources[r].Group].Owner != node
@@ -518,6 +522,8 @@ func (s *State) startRule(r string, place Place) string {
 	switch l := s.Live.Resources[r]; {
 	case l.Ticket.validAt(place):
 		return "the guest continues from its memory"
+	case l.Frozen.thawsOn(place.Node):
+		return "it has started nowhere since clusd died, so it continues if its node has kept it frozen"
 	case l.RestartAt != 0 && l.RestartAt == l.Attempt.At:
 		return "the pause has passed, so the resource is tried again"
 	case l.Retried && l.RestartAt != 0:

@@ -44,6 +44,21 @@ func keepsTicket(spent bool) migrationMutant {
 	}}
 }
 
+// keepsThaw is a mutant that gives a stopped guest its last right to a thaw back.
+func keepsThaw() func(*State, *Event) {
+	last := map[string]*Frozen{}
+	return func(s *State, _ *Event) {
+		for r, l := range s.Live.Resources {
+			g := s.Live.Groups[l.Group]
+			if l.Frozen != nil {
+				last[r] = l.Frozen
+			} else if l.At == nil && g != nil && last[r].thawsOn(g.Owner) {
+				l.Frozen = last[r]
+			}
+		}
+	}
+}
+
 // TestMigrationMutants shows that the simulation notices the loss of each clause of the rule.
 func TestMigrationMutants(t *testing.T) {
 	t.Parallel()
@@ -69,6 +84,12 @@ func TestMigrationMutants(t *testing.T) {
 		}),
 		"a ticket is used twice":      keepsTicket(true),
 		"a void ticket is used later": keepsTicket(false),
+		"a void thaw is used later":   {errOldMemory, keepsThaw},
+		"a frozen guest has no copy": stateless(errOldMemory, func(l *ResourceLive, e *Event) {
+			if l.AwaitsThaw() {
+				e.Text, e.Unconfirmed, e.Obstacle = "", true, nil
+			}
+		}),
 		"a failed send is a failed stop": stateless(errReboot, func(_ *ResourceLive, e *Event) {
 			if e.Outcome == OutcomeKept {
 				e.Outcome = OutcomeFailed

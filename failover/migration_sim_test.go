@@ -65,7 +65,8 @@ func (w *guestWorld) guestConfig() *Config {
 	guest := func(id, group string, providers ...string) {
 		r := add(id, group, providers...)
 		r.Guest, r.Identity, r.Adopts, r.Saves = true, id, true, w.rng.IntN(2) == 0
-		w.guests[id] = &simGuest{offer: migration.Offer{Live: true, Quick: true}, memories: map[string]simMemory{}}
+		w.guests[id] = &simGuest{offer: migration.Offer{Live: true, Quick: true, Freeze: true}, memories: map[string]simMemory{}}
+		w.guests[id].frozen = map[Place]int{}
 	}
 	add("fs", "primary", "role")
 	guest("vm-replicated", "primary", "fs")
@@ -329,8 +330,10 @@ func (w *guestWorld) destroy(r string, at Place) {
 	member := pick(w.rng, w.s.members(g)...)
 	switch p := w.rng.IntN(24); {
 	case !w.reachable(at):
-	case p < 5:
+	case p < 2:
 		w.lose(at)
+	case p < 5:
+		w.crash(at)
 	case p < 7:
 		w.suspect(at, true)
 	case p < 14:
@@ -358,6 +361,9 @@ func (w *guestWorld) destroy(r string, at Place) {
 
 // startByHand lets each idle guest execute outside of the plan for a moment. The node notices that.
 func (w *guestWorld) startByHand(at Place) {
+	if !w.reachable(at) {
+		return
+	}
 	for _, r := range sortedKeys(w.guests) {
 		if w.s.Config.Resources[r] == nil || !w.idle(r) {
 			continue
@@ -395,7 +401,7 @@ func (w *guestWorld) earlierLeader() {
 	}
 	for _, r := range sortedKeys(w.s.Live.Resources) {
 		if l := w.s.Live.Resources[r]; w.rng.IntN(2) == 0 {
-			l.Ticket, l.Offer = nil, nil
+			l.Ticket, l.Offer, l.Frozen = nil, nil, nil
 		}
 	}
 	w.s, w.edited = mustReload(w.s), true
@@ -549,7 +555,7 @@ func TestMigrationSimulation(t *testing.T) {
 		}
 	}
 	for _, what := range []string{
-		"resumed live", "resumed quick", "kept", "sent despite a cancel", "a failed migration never becomes a reboot",
+		"resumed live", "resumed quick", "thawed", "kept", "sent despite a cancel", "a failed migration never becomes a reboot",
 		"the saved guest cannot start on the target, so it returns to its source",
 	} {
 		if seen[what] == 0 {

@@ -26,6 +26,7 @@ type simGuest struct {
 	// generation grows whenever the guest executes, and so stands for the content of its disk.
 	generation int
 	memories   map[string]simMemory // by ticket
+	frozen     map[Place]int        // the generation that a crashed incarnation has left
 	boots      int
 	unspent    int  // the failed restores since it last executed
 	excused    bool // something has happened that may cost it its memory
@@ -102,6 +103,37 @@ func (w *guestWorld) powerOff(at Place, e Event) {
 	e.Kind, e.Node, e.Incarnation = EventNodeDown, at.Node, at.Incarnation
 	w.step(e)
 	w.after(time.Minute, func() { w.boot(at.Node) })
+}
+
+// crash ends the clusd of a node. Its guests stay frozen for ever, and it returns soon or late.
+func (w *guestWorld) crash(at Place) {
+	for _, g := range w.guests {
+		if g.on == at.Node {
+			g.frozen[at] = g.generation
+		}
+	}
+	w.after(20*time.Second, func() { w.boot(at.Node) })
+	if w.rng.IntN(4) == 0 {
+		other := w.placeOf(1 + at.Node%guestNodes)
+		w.after(5*time.Second, func() { w.startByHand(other) })
+	}
+	w.powerOff(at, Event{RestartWait: 10 * time.Second})
+}
+
+// thaw continues the guest that an action names, however old that is.
+func (w *guestWorld) thaw(a Action) Event {
+	g := w.guests[a.Resource]
+	memory, found := g.frozen[Place{a.Place.Node, a.Thaws}]
+	if !found || w.breaks(10) {
+		w.excuse(a.Resource)
+		return Event{Outcome: OutcomeFailed, Text: "it is not frozen"}
+	}
+	if memory != g.generation {
+		w.fail("%w: %s has generation %d, and its disk %d", errOldMemory, a.Resource, memory, g.generation)
+	}
+	w.seen["thawed"]++
+	w.execute(a.Resource, a.Place.Node)
+	return Event{Outcome: OutcomeOnline}
 }
 
 // lose cuts a node off. Its resources run until its lease has expired.
@@ -227,6 +259,8 @@ func (w *guestWorld) start(a Action) {
 	switch g := w.guests[r]; {
 	case a.Ticket != nil:
 		e = w.resume(a)
+	case g != nil && a.Thaws != 0:
+		e = w.thaw(a)
 	case g != nil:
 		if g.boots++; g.boots > 1 && !g.excused {
 			w.fail("%w: %s", errReboot, r)

@@ -90,6 +90,9 @@ func nextOfResource(l *ResourceLive, add func(time.Duration)) {
 	if l.Probe != nil && len(l.Probe.Pending) > 0 {
 		add(l.Probe.Since + probeTimeout)
 	}
+	if l.AwaitsThaw() {
+		add(l.Frozen.Until)
+	}
 	for _, x := range l.Strays {
 		add(x.Until)
 	}

@@ -48,7 +48,11 @@ func (s *State) onNodeUp(n uint32, incarnation uint64) {
 	s.noteNode(n, NodeCameUp, "it holds a lease")
 	s.forgetSetbacksOn(n)
 	for _, g := range s.index.groups {
-		if s.Live.Groups[g].Owner == n && s.stopped(g) {
+		switch {
+		case s.Live.Groups[g].Owner != n || !s.stopped(g):
+		case s.awaitsThaw(g):
+			s.extendThaw(g)
+		default:
 			s.transfer(g, n, &Move{Kind: MoveNodeLoss, Reason: s.reason("the group has not moved meanwhile, so it stays on this node", "")})
 		}
 	}
@@ -64,6 +68,7 @@ func (s *State) onNodeDown(e Event) {
 		incarnation = min(incarnation, incarnationOf(l))
 	}
 	e.Incarnation = incarnation
+	frozen := s.frozenGroups(e)
 	for _, r := range slices.Sorted(maps.Keys(s.Live.Resources)) {
 		s.loseResource(r, e)
 	}
@@ -82,6 +87,7 @@ func (s *State) onNodeDown(e Event) {
 	}
 	l.Up, l.Suspect, l.Unchecked, l.Vacate, l.DrainTarget = false, false, false, nil, NodeNone
 	s.noteDown(e)
+	s.awaitRestart(frozen, e)
 	if !e.Clean && !e.Blameless {
 		s.countLoss(n)
 	}

@@ -9,6 +9,7 @@ import (
 // planOwner finds an owner for a group that has none, and advances its moves.
 func (s *State) planOwner(g string) {
 	s.planMigration(g)
+	s.planThaw(g)
 	if s.Live.Cluster.Shutdown != nil {
 		return
 	}
@@ -23,6 +24,9 @@ func (s *State) planOwner(g string) {
 	s.planPreparation(g)
 	s.postpone(g)
 	l := s.Live.Groups[g]
+	if l.Move == nil && s.awaitsThaw(g) { // any move would reboot its guests
+		return
+	}
 	if l.Move == nil && l.Migration == nil && s.up(l.Owner) {
 		s.tryQueued(g)
 		s.tryFailback(g)
@@ -238,6 +242,9 @@ func (s *State) findOwner(g string) {
 func (s *State) transfer(g string, to uint32, m *Move) {
 	l := s.editGroup(g)
 	from := l.Owner
+	if s.awaitsThaw(g) {
+		s.voidThaw(g, "the group is placed on "+s.nodeName(to))
+	}
 	l.Owner, l.Move, l.Started, l.Online, l.Start = to, nil, 0, 0, nil
 	if q := l.Queued; q != nil && (q.To == to || !q.Named && from != to) {
 		l.Queued = nil // this move satisfies the queued one

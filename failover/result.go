@@ -28,7 +28,7 @@ func (s *State) onResult(e Event) {
 		s.cancelFollowers(e.Resource, true)
 	}
 	s.recordResult(e.Resource, l.Op.Kind == ActionOffline && e.Outcome == OutcomeStopped)
-	if s.onTicketResult(e) {
+	if s.onThawResult(e) || s.onTicketResult(e) {
 		return
 	}
 	switch e.Outcome {
@@ -79,7 +79,7 @@ func (s *State) markStopped(r string) {
 	l := s.editResource(r)
 	l.At, l.Op, l.Run, l.Blocked, l.Force, l.Heartbeat, l.Ready, l.Embedded = nil, nil, 0, "", false, 0, 0, false
 	l.StopTime, l.StopWait, l.StopVersion, l.Mount = 0, 0, 0, Mount{}
-	l.Unmounted = false
+	l.Unmounted, l.Frozen = false, nil
 	l.Verdict, l.VerdictSince = Verdict{}, 0
 	if l.State != ResourceFailed || l.Bounce {
 		s.setState(r, ResourceOffline)

@@ -170,7 +170,7 @@ func (x *script) step(b *strings.Builder, e Event) {
 // event reads one line of a step block.
 func (x *script) event(w []string) (Event, error) {
 	switch w[0] {
-	case "up", "down", "left", "expired", "checked":
+	case "up", "down", "left", "expired", "crashed", "checked":
 		return x.nodeEvent(w)
 	case "stray", "absent", "confirm":
 		return x.strayEvent(w)
@@ -218,6 +218,9 @@ func (x *script) nodeEvent(w []string) (Event, error) {
 		return Event{Kind: EventChecked, Node: n, Incarnation: last}, err
 	}
 	e := Event{Kind: EventNodeDown, Node: n, Incarnation: last, Clean: w[0] == "left", Expired: w[0] == "expired"}
+	if w[0] == "crashed" { // clusd has died; with "writes=" the planner learns that by its return
+		e.RestartWait, e.Expired = 10*time.Second, len(w) > 2
+	}
 	if e.FencesItself = w[len(w)-1] == "self-fenced"; len(w) > 2 && !e.FencesItself {
 		e.Writes = strings.Split(strings.TrimPrefix(w[2], "writes="), ",")
 	}
@@ -362,6 +365,9 @@ func (x *script) format(a Action) string {
 		}
 		if a.Ticket != nil {
 			text += " ticket=" + string(a.Ticket.Kind)
+		}
+		if a.Thaws != 0 {
+			text += " thaws"
 		}
 		if a.Unmounted {
 			text += " unmounted"

@@ -212,17 +212,22 @@ func (s *State) reviewTickets(g string) {
 
 // spoiled returns why the memory that a guest has handed over is gone or may be outdated, or "".
 func (s *State) spoiled(r string) string {
-	l := s.Live.Resources[r]
-	for _, x := range l.Strays {
+	why := s.mayHaveRun(r)
+	if t := s.Live.Resources[r].Ticket; why == "" && t.Kind == migration.Live && !s.current(t.To) {
+		return s.nodeName(t.To.Node) + " went down after it had received the guest"
+	}
+	return why
+}
+
+// mayHaveRun returns why a stopped resource may have run outside of the plan, or "".
+func (s *State) mayHaveRun(r string) string {
+	for _, x := range s.Live.Resources[r].Strays {
 		if !x.Unconfirmed {
 			return "a copy of it may have run on " + s.nodeName(x.Node)
 		}
 	}
-	switch t := l.Ticket; {
-	case s.leftAlone(r):
+	if s.leftAlone(r) {
 		return "it is in maintenance mode, in which an administrator may start it by hand"
-	case t.Kind == migration.Live && !s.current(t.To):
-		return s.nodeName(t.To.Node) + " went down after it had received the guest"
 	}
 	return ""
 }
@@ -247,6 +252,9 @@ func (s *State) detachTicket(r string) {
 func (s *State) onCopyFound(r string, node uint32) {
 	if s.Live.Resources[r].Ticket.at(TicketSent) {
 		s.lostMemory(r, "a copy of it was found on "+s.nodeName(node))
+	}
+	if l := s.Live.Resources[r]; l.AwaitsThaw() {
+		s.voidThaw(l.Group, "a copy of "+s.resourceName(r)+" was found on "+s.nodeName(node))
 	}
 }
 

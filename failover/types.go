@@ -396,6 +396,10 @@ type ResourceLive struct {
 	// Of a guest. A leader of an earlier version drops both, so the guest boots at its next start.
 	Offer  *migration.Offer `json:"offer,omitempty"` // since it last booted; replaced, never modified
 	Ticket *Ticket          `json:"ticket,omitempty"`
+
+	// Set from a crash of its node's clusd until the result of its next start. A leader of an earlier
+	// version drops it.
+	Frozen *Frozen `json:"frozen,omitempty"`
 }
 
 // Wish is a client's request that overrides the persistent state of a resource.

@@ -161,6 +161,12 @@ func (l *Leader) Ending(now Instant, id NodeID, inc Incarnation) bool {
 	return l.ready && p != nil && p.inc == inc && now.Add(c.Stop) >= max(p.runOver, l.elected.Add(c.Stretch(l.state.longest())))
 }
 
+// ServerDied reports whether this leader was told that the clusd of an incarnation has exited.
+func (l *Leader) ServerDied(id NodeID, inc Incarnation) bool {
+	p := l.peers[id]
+	return p != nil && p.inc == inc && p.dead
+}
+
 // Heard returns the time of an incarnation's last renewal in this term, or 0.
 func (l *Leader) Heard(id NodeID, inc Incarnation) Instant {
 	if p := l.peers[id]; p != nil && p.inc == inc {

@@ -260,6 +260,7 @@ func (m *Monitor) do(c resmon.Command) {
 			f.cancel()
 		}
 		return
+	case c.Thaw != nil: // its files are in use, and a Configure follows
 	case f == nil && (c.Kind == resmon.Online || c.Kind == resmon.Configure) && m.names(c.Resource.ID):
 		switch {
 		case c.Kind == resmon.Configure: // its first checkpoint was added while it is online

@@ -135,6 +135,9 @@ func (x *executor) result(a failover.Action, ev resmon.Event) {
 	if e.Outcome == failover.OutcomeOnline && r != nil {
 		x.signs(ev, r)
 		x.reportVerdict(a.Resource, r, false)
+		if a.Thaws != 0 { // it has continued with its old configuration
+			x.configure(a.Resource)
+		}
 	}
 	x.endSend(a)
 	x.row.End(a, a.Kind.Succeeded(e.Outcome))

@@ -60,7 +60,8 @@ type executor struct {
 	late map[string]lateStop // by resource
 
 	migrations
-	room roomMeter
+	room   roomMeter
+	frozen frozenResources
 
 	halting string // why the guardian is stopping resources; "" if it is not
 	sweep
@@ -126,6 +127,7 @@ func (x *executor) run(ctx context.Context, in *inbox) {
 	x.removeOldPermits()
 	x.e.db.OnRunLease(x.lease)
 	if x.inc == 0 {
+		x.frozen = newFrozenResources(x.e.mon.Status().Frozen)
 		x.arrive()
 	} else {
 		x.resume(ctx)
@@ -163,6 +165,7 @@ func (x *executor) run(ctx context.Context, in *inbox) {
 			x.takeDescription(d)
 		case <-again.C:
 			x.retry()
+			x.reviewFrozen()
 			x.tickStandby()
 			x.reportObstacles()
 			x.reportOutside()
@@ -264,11 +267,12 @@ func (x *executor) number() uint64 {
 
 // command sends a command to the monitor and returns its number.
 func (x *executor) command(kind resmon.Kind, r resmon.Resource, a failover.Action) uint64 {
+	thaw := x.thawOf(a) // first, because it may give other commands
 	number := x.number()
 	if a.Kind != "" {
 		x.given[number] = a
 	}
-	x.e.mon.Do(resmon.Command{Number: number, Kind: kind, Resource: r, In: a.Input})
+	x.e.mon.Do(resmon.Command{Number: number, Kind: kind, Resource: r, In: a.Input, Thaw: thaw})
 	return number
 }
 

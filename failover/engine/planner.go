@@ -16,6 +16,7 @@ import (
 	"clusd/failover/detect"
 	"clusd/internal/cluster/clonestore"
 	"clusd/internal/host/fallback"
+	"clusd/internal/host/guardrules"
 )
 
 // planner runs on the leader. It feeds requests, reports, node states, configuration and time to
@@ -529,17 +530,23 @@ func (p *planner) leases(deciding bool) []input {
 // lossCauses holds the causes of a node's loss.
 var lossCauses = map[lease.Reason]string{ //nolint:exhaustive // the others are no losses
 	lease.LeaseOver:    "its lease expired: the node is off, hangs, or cannot reach a majority",
-	lease.AllStopped:   "clusd ended or lost its lease, and the guardian stopped the node's resources",
+	lease.AllStopped:   "clusd ended or lost its lease, and the guardian stopped or froze the node's resources",
 	lease.ForcedQuorum: "quorum was forced without it",
+}
+
+// outlivesClusd reports whether the guardian of a node that is Down has been heard. If its stops are
+// slow, it has reported only the death of clusd by the end of the lease.
+func (p *planner) outlivesClusd(s registry.NodeState) bool {
+	return s.Reason == lease.AllStopped || s.Reason == lease.LeaseOver && p.e.db.ServerDied(s.Node, s.Incarnation)
 }
 
 // nodeEvents returns events for the differences between the plan's and the committed node states.
 func (p *planner) nodeEvents(states []registry.NodeState) []input {
 	var list []input
-	down := func(node uint32, inc uint64, clean bool, cause string) {
-		list = append(list, input{event: failover.Event{
-			Kind: failover.EventNodeDown, Node: node, Incarnation: inc, Clean: clean, Text: cause, Blameless: !clean && p.e.db.LeaderStalled(),
-		}})
+	down := func(node uint32, inc uint64, e failover.Event) {
+		e.Kind, e.Node, e.Incarnation = failover.EventNodeDown, node, inc
+		e.Blameless = !e.Clean && p.e.db.LeaderStalled()
+		list = append(list, input{event: e})
 	}
 	present := map[uint32]bool{}
 	for _, s := range states {
@@ -548,9 +555,11 @@ func (p *planner) nodeEvents(states []registry.NodeState) []input {
 		switch {
 		case l == nil || !l.Up:
 		case l.Incarnation != s.Incarnation:
-			down(s.Node, l.Incarnation, false, failover.CauseRestarted)
+			down(s.Node, l.Incarnation, failover.Event{Text: failover.CauseRestarted, RestartWait: guardrules.RestartWait})
+		case !s.Up && p.outlivesClusd(s):
+			down(s.Node, l.Incarnation, failover.Event{Text: lossCauses[s.Reason], RestartWait: guardrules.RestartWait})
 		case !s.Up:
-			down(s.Node, l.Incarnation, s.Reason == lease.LeftCleanly, lossCauses[s.Reason])
+			down(s.Node, l.Incarnation, failover.Event{Clean: s.Reason == lease.LeftCleanly, Text: lossCauses[s.Reason]})
 		}
 		if s.Up && (l == nil || !l.Up || l.Incarnation != s.Incarnation) {
 			list = append(list, input{event: failover.Event{Kind: failover.EventNodeUp, Node: s.Node, Incarnation: s.Incarnation}})
@@ -558,7 +567,7 @@ func (p *planner) nodeEvents(states []registry.NodeState) []input {
 	}
 	for id, l := range p.state.Live.Nodes {
 		if l.Up && !present[id] {
-			down(id, l.Incarnation, true, "")
+			down(id, l.Incarnation, failover.Event{Clean: true})
 		}
 	}
 	return list

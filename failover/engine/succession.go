@@ -63,14 +63,14 @@ func (e *Engine) Yield(ctx context.Context) (*Succession, error) {
 	}
 }
 
-// succession returns the handover state, or nil while a command, a control code, a report or
-// the reception of a guest is pending.
+// succession returns the handover state, or nil while a command, a control code, a report, a thaw
+// or the reception of a guest is pending.
 func (x *executor) succession() *Succession {
 	report, reported := x.reports.last()
 	if x.inc == 0 || x.busy > 0 || x.halting != "" || !reported || x.answering.Load() > 0 || len(x.given) > 0 || x.searchFailed {
 		return nil
 	}
-	if x.receiving() {
+	if x.receiving() || len(x.frozen) > 0 {
 		return nil
 	}
 	held := false
