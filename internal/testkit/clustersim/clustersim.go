@@ -83,6 +83,7 @@ const (
 	AlwaysResumes Mutant = "every start of a guest uses the memory that it finds"
 	SentTooEarly  Mutant = "a send whose last reply is lost counts as a success"
 	ThawsExpired  Mutant = "the guardian thaws the suspended groups that it should kill"
+	ThawsUnasked  Mutant = "the next clusd continues the guests that it finds frozen"
 	NoDrain       Mutant = "a guest whose requests are still in flight counts as frozen"
 
 	AlwaysWell    Mutant = "the judge says that all is well"

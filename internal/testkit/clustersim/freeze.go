@@ -1,6 +1,7 @@
 package clustersim
 
 import (
+	"cmp"
 	"slices"
 
 	"clusd/internal/host/guardrules"
@@ -18,7 +19,8 @@ func partOf(r resmon.Resource) guardrules.Part {
 
 // atRest reports whether a resource is online, and no command acts on it.
 func (g *guardian) atRest(id string) bool {
-	return g.monitor != nil && g.monitor.slot(id).online && !g.monitor.slot(id).busy
+	mon := cmp.Or(g.monitor, g.lastMonitor)
+	return mon != nil && mon.slot(id).online && !mon.slot(id).busy
 }
 
 // drain reports whether a resource has nothing in flight. Only a guest or a disk may have.

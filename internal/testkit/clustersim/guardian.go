@@ -20,6 +20,8 @@ type guardian struct {
 	reports  context.Context // ends when a new clusd takes over, or the guardian exits
 	silence  context.CancelFunc
 
+	lastMonitor *monitor // of the clusd that has died; it stands for what the resource hosts know
+
 	lease   guardrules.Lease
 	actedAt int64             // the ActAt for which the alarm has fired
 	review  bool              // the loop must decide again
@@ -31,12 +33,14 @@ type guardian struct {
 	killing  bool
 	over     bool // it stops everything, and then exits
 	orphaned bool // because its clusd has died
+	awaits   bool // it keeps guests frozen, and the next clusd may take it over
 }
 
 // entry is a resource that may run.
 type entry struct {
 	guardrules.Resource
 	number uint64 // of its Online
+	since  int64  // when it was frozen
 	reason string // why it is killed
 }
 
@@ -79,7 +83,7 @@ func (g *guardian) alarm() int64 {
 		at = g.lease.ActAt()
 	}
 	for _, e := range g.journal {
-		if e.State == guardrules.Suspended {
+		if e.State == guardrules.Suspended || e.State == guardrules.Waiting {
 			at = min(at, e.Limit)
 		}
 	}
@@ -95,8 +99,7 @@ func (g *guardian) loop() {
 		if !g.work(time.Millisecond) {
 			return
 		}
-		if g.over {
-			g.end()
+		if g.over && !g.end() {
 			return
 		}
 		g.review = false
@@ -241,6 +244,9 @@ func (g *guardian) enter(e *entry) error {
 		return errors.New("everything is being stopped")
 	case g.lease.Ending(g.now()):
 		return errLeaseOver
+	case old != nil && old.State == guardrules.Waiting:
+		old.number = e.number
+		return nil
 	case old != nil && old.number == e.number && old.StopTime == e.StopTime:
 		old.Group = e.Group
 		return nil
@@ -256,31 +262,39 @@ func (g *guardian) enter(e *entry) error {
 
 // clusdDied is called when the link to clusd has closed.
 func (g *guardian) clusdDied() {
-	g.monitor = nil
+	g.monitor, g.lastMonitor = nil, g.monitor
 	if !g.over {
 		g.over, g.orphaned = true, true
 	}
 }
 
-// end stops everything and exits. After the death of clusd it tells the other nodes.
-func (g *guardian) end() {
+// end stops everything and exits. After the death of clusd it tells the other nodes. It returns true
+// instead if the next clusd has taken it over.
+func (g *guardian) end() (restarted bool) {
 	reason, reports := "clusd stops", g.orphaned && g.reporter != nil && g.lease.Incarnation != 0
 	if reports {
 		reason = "clusd has died"
 		g.m.w.spawn(func() { g.report(g.reporter.ServerDead) })
 	}
+	g.freezeGuests()
 	g.beginCleanStops(guardrules.CleanStops(g.situation()))
 	g.condemn(reason, guardrules.Running, guardrules.Suspended)
-	for g.kill(); len(g.journal) > 0 && !g.dead; g.kill() {
+	for g.kill(); len(g.journal) > len(g.frozen()) && !g.dead; g.kill() {
 		g.m.await(func() bool { return g.dead || g.review })
 		g.review = false
 	}
+	if g.awaitRestart(reports) {
+		return true
+	}
+	g.condemn(reason, guardrules.Waiting)
+	g.kill()
 	if reports && g.work(time.Millisecond) {
 		g.report(g.reporter.Stopped)
 	}
 	if g.work(time.Millisecond) {
 		g.exit()
 	}
+	return false
 }
 
 func (g *guardian) report(send func(context.Context, uint64) error) {

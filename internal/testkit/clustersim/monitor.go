@@ -77,12 +77,16 @@ func (mon *monitor) adopt() bool {
 	return true
 }
 
-// startAfresh has an earlier guardian stop everything, and starts a new one.
+// startAfresh takes over a guardian that keeps guests frozen. It has any other one stop everything,
+// and starts a new one.
 func (mon *monitor) startAfresh() {
 	mon.guardian = nil
 	clear(mon.slots)
+	if mon.inherit() {
+		return
+	}
 	if g := mon.m.guardian; g != nil && mon.awaitEarlier(g, g.answers) {
-		g.monitor, g.over = nil, true
+		g.monitor, g.over, g.detached = nil, true, true
 		g.silence()
 		mon.m.changed.Broadcast()
 		mon.awaitEarlier(g, func() bool { return false })
@@ -187,7 +191,7 @@ func (mon *monitor) stop() {
 	mon.leaving = true
 	for mon.awaitActive(func() bool { return mon.guardian != nil && mon.guardian.answers() }) {
 		g := mon.guardian
-		g.over = true
+		g.over, g.detached = true, true
 		mon.m.changed.Broadcast()
 		if mon.awaitActive(func() bool { return g.dead || len(g.journal) == 0 }); !g.dead {
 			mon.guardian = nil
@@ -264,6 +268,7 @@ func (mon *monitor) Lease(incarnation uint64, until int64) {
 		if l := &mon.lease; incarnation != l.Incarnation || until > l.Until || until == 0 {
 			l.Incarnation, l.Until, l.Budget = incarnation, until, int64(budget)
 			mon.sendLease()
+			mon.thawUnasked()
 			mon.m.changed.Broadcast()
 		}
 	})
@@ -286,7 +291,7 @@ func (mon *monitor) Status() resmon.Status {
 	s := resmon.Status{Unfenced: true}
 	mon.m.w.locked(func() {
 		if mon.guardian != nil {
-			s.Guardian = 1
+			s.Guardian, s.Frozen = 1, mon.guardian.frozen()
 		}
 	})
 	return s

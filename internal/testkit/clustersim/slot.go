@@ -130,6 +130,9 @@ func (s *slot) carryOut(c resmon.Command) resmon.Event {
 	s.cancel = cancel
 	s.busy = c.Kind == resmon.Online || c.Kind == resmon.Offline
 	defer func() { s.busy = false }()
+	if e, done := s.whileFrozen(ctx, c); done {
+		return e
+	}
 	switch c.Kind {
 	case resmon.Online:
 		if err := s.bringOnline(ctx, c); err != nil {
