@@ -41,8 +41,46 @@ func testMigration(t *testing.T) {
 	parallel(t, r.nodes[:2], func(*guest) string { return prerequisites + "\necho '192.0.2.20 nas' >>/etc/hosts" })
 	r.workstation.run(t, exportScript)
 	r.Follow(t, reader.Steps(t, guestGuide, prepareSection)...)
+	t.Run("Restart", r.crashUnderGuest)
 	t.Run("Live", func(t *testing.T) { r.followMigration(t, liveSection, "vm2", "192.0.2.84") })
 	t.Run("Quick", func(t *testing.T) { r.followMigration(t, quickSection, "vm1", "192.0.2.83") })
+}
+
+// localGuestScript starts a guest without a system on a file of its node.
+const localGuestScript = `
+qemu-img create -f qcow2 /var/lib/libvirt/images/local.qcow2 16M
+virsh define /dev/stdin <<END
+<domain type="qemu">
+  <name>local</name>
+  <memory unit="MiB">16</memory>
+  <os><type arch="x86_64">hvm</type></os>
+  <devices>
+    <disk type="file">
+      <driver name="qemu" type="qcow2" cache="none"/>
+      <source file="/var/lib/libvirt/images/local.qcow2"/>
+      <target dev="vda" bus="virtio"/>
+    </disk>
+  </devices>
+</domain>
+END
+virsh start local`
+
+// crashUnderGuest kills clusd under a guest. systemd restarts it, and the same QEMU continues.
+func (r *tutorial) crashUnderGuest(t *testing.T) {
+	node := r.nodes[0]
+	node.run(t, "%s", localGuestScript)
+	r.Run(t, "clusctl group adopt local --node NODE1")
+	const qemuPID = "cat /run/libvirt/qemu/local.pid"
+	before := node.run(t, qemuPID)
+	node.run(t, "systemctl kill --kill-who=main --signal=KILL clusd")
+	r.Await(t, "clusctl history", "…for clusd to restart…")
+	r.Await(t, "clusctl group list", "…local … Online…")
+	if after := node.run(t, qemuPID); after != before {
+		t.Errorf("QEMU is the process %s, and was %s:\n%s", after, before, r.Run(t, "clusctl history"))
+	}
+	node.run(t, `test "$(virsh domstate local)" = running`)
+	r.Run(t, "clusctl group release local --yes")
+	node.run(t, "virsh destroy local")
 }
 
 // followMigration follows a section that starts a guest on node1, and moves it to node2.
