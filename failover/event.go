@@ -29,8 +29,8 @@ type Event struct {
 	Blameless bool `json:"blameless,omitempty"`
 	// FencesItself accompanies Expired if the node resets itself when a stop outlasts its lease.
 	FencesItself bool `json:"fencesItself,omitempty"`
-	// RestartWait is set, for EventNodeDown, if the machine may have outlived its clusd. Its guardian
-	// keeps guests frozen for that long.
+	// RestartWait is set, for EventNodeDown, if the machine may have outlived its clusd. Groups with
+	// frozen guests wait that long for the node.
 	RestartWait time.Duration `json:"restartWait,omitempty"`
 
 	Resource string  `json:"resource,omitempty"` // results and health

@@ -87,10 +87,10 @@ func (s *State) onNodeDown(e Event) {
 	}
 	l.Up, l.Suspect, l.Unchecked, l.Vacate, l.DrainTarget = false, false, false, nil, NodeNone
 	s.noteDown(e)
-	s.awaitRestart(frozen, e)
 	if !e.Clean && !e.Blameless {
 		s.countLoss(n)
 	}
+	s.awaitRestart(frozen, e)
 	if s.Config.Nodes[n] == nil {
 		delete(s.Live.Nodes, n)
 	}

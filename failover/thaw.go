@@ -68,8 +68,12 @@ func (s *State) freezes(g string) bool {
 	return guests > 0
 }
 
-// awaitRestart makes the result of frozenGroups wait for the lost node.
+// awaitRestart makes the result of frozenGroups wait for the lost node, unless that is quarantined.
+// A clusd that crashes again and again would otherwise keep its guests, and freeze them each time.
 func (s *State) awaitRestart(groups map[string][]string, e Event) {
+	if s.quarantined(e.Node) {
+		return
+	}
 	right := &Frozen{At: Place{e.Node, e.Incarnation}, Until: s.Now + e.RestartWait}
 	for _, g := range sortedKeys(groups) {
 		for _, r := range groups[g] {

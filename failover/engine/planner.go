@@ -16,7 +16,6 @@ import (
 	"clusd/failover/detect"
 	"clusd/internal/cluster/clonestore"
 	"clusd/internal/host/fallback"
-	"clusd/internal/host/guardrules"
 )
 
 // planner runs on the leader. It feeds requests, reports, node states, configuration and time to
@@ -534,12 +533,6 @@ var lossCauses = map[lease.Reason]string{ //nolint:exhaustive // the others are 
 	lease.ForcedQuorum: "quorum was forced without it",
 }
 
-// outlivesClusd reports whether the guardian of a node that is Down has been heard. If its stops are
-// slow, it has reported only the death of clusd by the end of the lease.
-func (p *planner) outlivesClusd(s registry.NodeState) bool {
-	return s.Reason == lease.AllStopped || s.Reason == lease.LeaseOver && p.e.db.ServerDied(s.Node, s.Incarnation)
-}
-
 // nodeEvents returns events for the differences between the plan's and the committed node states.
 func (p *planner) nodeEvents(states []registry.NodeState) []input {
 	var list []input
@@ -555,9 +548,9 @@ func (p *planner) nodeEvents(states []registry.NodeState) []input {
 		switch {
 		case l == nil || !l.Up:
 		case l.Incarnation != s.Incarnation:
-			down(s.Node, l.Incarnation, failover.Event{Text: failover.CauseRestarted, RestartWait: guardrules.RestartWait})
+			down(s.Node, l.Incarnation, failover.Event{Text: failover.CauseRestarted, RestartWait: restartWait})
 		case !s.Up && p.outlivesClusd(s):
-			down(s.Node, l.Incarnation, failover.Event{Text: lossCauses[s.Reason], RestartWait: guardrules.RestartWait})
+			down(s.Node, l.Incarnation, failover.Event{Text: lossCauses[s.Reason], RestartWait: restartWait})
 		case !s.Up:
 			down(s.Node, l.Incarnation, failover.Event{Clean: s.Reason == lease.LeftCleanly, Text: lossCauses[s.Reason]})
 		}

@@ -1,13 +1,27 @@
 package engine
 
 import (
+	"time"
+
+	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
 	"clusd/failover"
+	"clusd/internal/host/guardrules"
 	"clusd/resmon"
 )
 
 // This file continues or kills the guests and disks that have outlasted the last clusd. They are
 // frozen, so the sweep counts them as stopped.
+
+// restartWait is how long frozen guests wait for their node. It exceeds the guardian's wait, so that
+// a clusd that starts late can still join, and a guest is normally killed before it boots elsewhere.
+const restartWait = guardrules.RestartWait + 2*time.Second
+
+// outlivesClusd reports whether the guardian of a node that is Down has been heard. If its stops are
+// slow, it has reported only the death of clusd by the end of the lease.
+func (p *planner) outlivesClusd(s registry.NodeState) bool {
+	return s.Reason == lease.AllStopped || s.Reason == lease.LeaseOver && p.e.db.ServerDied(s.Node, s.Incarnation)
+}
 
 // frozenResources holds those that are neither continued nor killed yet, by resource.
 type frozenResources map[string]resmon.Frozen

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// RestartWait is how long a guardian keeps guests frozen for the next clusd after one has died, and
-// how long the cluster waits for that node. The safety of a thaw does not depend on it.
+// RestartWait is how long a guardian keeps guests frozen for the next clusd after one has died. The
+// safety of a thaw does not depend on it.
 const RestartWait = 10 * time.Second
 
 // WaitForRestart returns the groups that the guardian freezes when clusd has died. They consist of
