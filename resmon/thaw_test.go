@@ -64,10 +64,10 @@ func (n *guestNode) restart() {
 	n.seen, n.number = nil, 0
 }
 
-// join gives the node a lease of an incarnation, with command numbers above all earlier ones.
-func (n *guestNode) join(incarnation uint64) {
-	n.Lease(incarnation, guard.Now()+int64(time.Hour))
-	n.number = incarnation << 20
+// join gives the node a lease of incarnation 2, with command numbers above all earlier ones.
+func (n *guestNode) join() {
+	n.Lease(2, guard.Now()+int64(time.Hour))
+	n.number = 2 << 20
 }
 
 func (n *guestNode) thaw(from, to uint64) Event {
@@ -92,7 +92,7 @@ func TestGuestOutlastsClusd(t *testing.T) {
 	}
 	n.run(Check, app("other"), Stopped)
 	n.run(Check, n.r, Stopped)
-	n.join(2)
+	n.join()
 	n.run(Online, app("other"), Onlined) // the guardian has the lease by now
 	n.wantAlive("online suspend")
 
@@ -135,7 +135,7 @@ func TestThawFails(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := crashedNode(t, time.Minute)
 			n.restart()
-			n.join(2)
+			n.join()
 			n.set(c.fault)
 			n.r.PendingTimeout = 2 * time.Second
 			if e := n.thaw(c.from, c.to); e.Kind != OnlineFailed || !e.Proved {
@@ -150,7 +150,7 @@ func TestThawFails(t *testing.T) {
 func TestStartKillsFrozenGuest(t *testing.T) {
 	n := crashedNode(t, time.Minute)
 	n.restart()
-	n.join(2)
+	n.join()
 	n.run(Online, n.r, Onlined)
 	n.want("online suspend terminate online", true)
 }
@@ -162,12 +162,12 @@ func TestFrozenGuestExpires(t *testing.T) {
 			n := crashedNode(t, 2*time.Second)
 			if restarts {
 				n.restart()
-				n.join(2)
+				n.join()
 				n.failed()
 			} else {
 				nothingLeft(t, n.dir)
 				n.restart()
-				n.join(2)
+				n.join()
 			}
 			if e := n.thaw(1, 2); e.Kind != OnlineFailed || !e.Proved {
 				t.Errorf("%+v", e)

@@ -80,26 +80,35 @@ func TestGuestsOutlastCrashOfClusd(t *testing.T) {
 	}
 }
 
-// If clusd stays away, the guardian kills the frozen guest, and another node boots it.
+// If clusd stays away, the guardian kills the frozen guests, and another node boots them. The guest
+// with a Physical Disk has only one owner: the nodes share a kernel, so one node's unmount would
+// kill the processes of the next.
 func TestGuestFailsOverWithoutRestart(t *testing.T) {
 	l := startStandardLab(t)
 	n := l.Nodes[2]
-	g := l.AddGuest(t, guestlab.GuestOptions{Name: "Web", Storage: guestlab.PhysicalDisk, On: n})
-	l.crashClusd(t, n, l.Nodes[0], g)
+	g := l.AddGuest(t, guestlab.GuestOptions{Name: "Web", On: n})
+	own := l.AddGuest(t, guestlab.GuestOptions{Name: "Own", Storage: guestlab.PhysicalDisk, Exclusive: true, On: n})
+	l.ctl(t, "resource", "owners", "Own Disk", n.Name)
+	l.crashClusd(t, n, l.Nodes[0], g, own)
+	frozenAt := l.lastWrite(t, own)
 	next := l.WaitElsewhere(t, g.Name, n)
 	g.WaitCounting(t, l.On(next))
 	nodes.Wait(t, func() error {
-		_, err := l.On(n).Run("! mountpoint /srv/Web")
+		_, err := l.On(n).Run("! mountpoint /srv/Own")
 		return err
 	})
-	if g.HasCopy(l.On(n)) {
-		t.Error("the frozen guest was not killed")
+	l.wantUnknown(t, g, n)
+	if at := l.lastWrite(t, own); !at.Equal(frozenAt) {
+		t.Errorf("the node has written to the disk %v after the freeze", at.Sub(frozenAt))
 	}
 	check(t, n.Start())
 	l.WaitActive(t)
 	g.WaitOn(t, next)
-	g.WantBoots(t, 2)
-	g.Remove(t)
+	own.WaitOn(t, n)
+	for _, g := range []*guestlab.Guest{g, own} {
+		g.WantBoots(t, 2)
+		g.Remove(t)
+	}
 }
 
 // A clusd that restarts in time, but joins only after a takeover, kills its frozen guest.

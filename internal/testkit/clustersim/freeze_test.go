@@ -37,6 +37,22 @@ func TestGuestsAreFrozen(t *testing.T) {
 	}
 }
 
+// On two nodes, a guest outlasts the crash of either clusd, whoever has the vote. Group 3 is
+// offline, because its slow stop could keep the only voter from planning.
+func TestGuestOutlastsClusdOfTwo(t *testing.T) {
+	t.Parallel()
+	for _, shape := range []string{"nodes=2", "nodes=2 witness=store"} {
+		t.Run(shape, func(t *testing.T) {
+			t.Parallel()
+			const steps = "offline g3; wait 2s; move g1 2; wait 4s; move g2 1; wait 4s; kill 1; wait 2s; start 1; wait 20s; " +
+				"move g1 1; wait 4s; move g2 2; wait 4s; kill 2; wait 2s; start 2; wait 20s"
+			if r := wantNoViolation(t, runWith(t, parse(t, shape+" timing=standard: "+steps), NoMutant, newGuests(false))); r.Boots != 0 {
+				t.Errorf("%d boots", r.Boots)
+			}
+		})
+	}
+}
+
 // The checks of a frozen guest can fail.
 func TestFreezeMutants(t *testing.T) {
 	t.Parallel()

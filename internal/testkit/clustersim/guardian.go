@@ -99,7 +99,10 @@ func (g *guardian) loop() {
 		if !g.work(time.Millisecond) {
 			return
 		}
-		if g.over && !g.end() {
+		if g.over {
+			if g.end() {
+				continue
+			}
 			return
 		}
 		g.review = false
