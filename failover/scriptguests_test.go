@@ -9,8 +9,8 @@ import (
 
 // guestEvent reads a line of a script that concerns a guest:
 //
-//	offer vm live,quick   its node says how it could migrate; "none" for no way, "nosave" forbids a save,
-//	                      "freeze" says that it can be frozen
+//	offer vm live,quick   its node says how it could migrate; "none" for no way, "nosave" forbids a save
+//	offer vm freeze       it can be frozen
 //	admit vm, refuse vm   the verdict of the target
 //	sent vm, kept vm      the end of its send; "ok vm" is a stop without a handover
 //	unspent vm            a restore that fails before the guest runs

@@ -72,8 +72,9 @@ func (m *Monitor) connectGuardian(ctx context.Context) (*guardian, error) {
 	}
 }
 
-// takeOver adopts the guardian of an earlier clusd after a reload, or if it keeps guests frozen. Any
-// other guardian is told to stop everything. takeOver kills a guardian that hangs, and then fails.
+// takeOver adopts the guardian of an earlier clusd after a reload, or if it keeps guests frozen.
+// Any other guardian is told to stop everything. takeOver kills a guardian that hangs, and then
+// fails.
 func (m *Monitor) takeOver(ctx context.Context, conn *net.UnixConn, g *guardian) (adopted bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watch sync.WaitGroup

@@ -216,7 +216,8 @@ func (s *slot) work() {
 			s.queue = s.queue[1:]
 			ctx, cancel := context.WithCancelCause(m.ctx)
 			s.current, s.cancel = &c, cancel
-			if open := s.host != nil && !s.inherited; c.Kind != Check || !open || c.Routine {
+			configured := s.host != nil && !s.inherited
+			if c.Kind != Check || !configured || c.Routine {
 				s.spec, s.inherited = c.Resource, false
 			}
 			m.mu.Unlock()

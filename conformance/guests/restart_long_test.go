@@ -30,8 +30,8 @@ func (l lab) crashClusd(tb testing.TB, n, other *nodes.Node, guests ...*guestlab
 	}
 }
 
-// A crash of clusd reboots no guest, and ends no pause of an administrator. Afterwards the guests are
-// polled, frozen and migrated like any other.
+// A crash of clusd reboots no guest, and ends no pause of an administrator. Afterwards the guests
+// are polled, frozen and migrated like any other.
 func TestGuestsOutlastCrashOfClusd(t *testing.T) {
 	l := startStandardLab(t)
 	n, other := l.Nodes[0], l.Nodes[1]

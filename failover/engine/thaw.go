@@ -13,12 +13,13 @@ import (
 // This file continues or kills the guests and disks that have outlasted the last clusd. They are
 // frozen, so the sweep counts them as stopped.
 
-// restartWait is how long frozen guests wait for their node. It exceeds the guardian's wait, so that
-// a clusd that starts late can still join, and a guest is normally killed before it boots elsewhere.
+// restartWait is how long frozen guests wait for their node. It exceeds the guardian's wait, so
+// that a clusd that starts late can still join, and a guest is normally killed before it boots
+// elsewhere.
 const restartWait = guardrules.RestartWait + 2*time.Second
 
-// outlivesClusd reports whether the guardian of a node that is Down has been heard. If its stops are
-// slow, it has reported only the death of clusd by the end of the lease.
+// outlivesClusd reports whether the guardian of a node that is Down has been heard. If its stops
+// are slow, it has reported only the death of clusd by the end of the lease.
 func (p *planner) outlivesClusd(s registry.NodeState) bool {
 	return s.Reason == lease.AllStopped || s.Reason == lease.LeaseOver && p.e.db.ServerDied(s.Node, s.Incarnation)
 }
@@ -47,7 +48,8 @@ func (x *executor) reviewFrozen() {
 	}
 }
 
-// mayThaw reports whether the plan has the right to continue a run, or has not heard of its end yet.
+// mayThaw reports whether the plan has the right to continue a run, or has not heard of its end
+// yet.
 func (x *executor) mayThaw(f resmon.Frozen) bool {
 	var l *failover.ResourceLive
 	err := x.e.read(func(tx *registry.Tx) (err error) {
@@ -61,7 +63,10 @@ func (x *executor) mayThaw(f resmon.Frozen) bool {
 		return false
 	}
 	ran := failover.Place{Node: x.e.node, Incarnation: f.Incarnation}
-	return l.Frozen != nil && l.Frozen.At == ran || l.At != nil && *l.At == ran
+	if l.Frozen != nil {
+		return l.Frozen.At == ran
+	}
+	return l.At != nil && *l.At == ran
 }
 
 // discardFrozen kills the frozen resources of a group. If a stop fails, the resource stays frozen,

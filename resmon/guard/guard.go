@@ -334,10 +334,11 @@ func (g *guardian) fromClusd(l *link.Conn, m link.Message) {
 	free, ready := g.clusd == nil || g.detached, g.ready
 	g.mu.Unlock()
 	greets := m.Op == OpHello || m.Op == OpSucceed
+	stopsOrphan := m.Op == OpStop && free
 	switch {
 	case m.Op == OpPing:
 		l.Reply(m, nil, nil)
-	case !attached && !greets && (m.Op != OpStop || !free):
+	case !attached && !greets && !stopsOrphan:
 		l.Reply(m, nil, errors.New("say hello first"))
 	case m.Op == OpStop:
 		g.quitting.Do(func() { go g.stopAndQuit(l, m) })

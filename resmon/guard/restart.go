@@ -11,8 +11,8 @@ import (
 	"clusd/resmon/link"
 )
 
-// This file keeps guests frozen after clusd has died, and hands them to the next clusd. That one has
-// a new incarnation, so no lease resumes them. Only OpThaw does.
+// This file keeps guests frozen after clusd has died, and hands them to the next clusd. That one
+// has a new incarnation, so no lease resumes them. Only OpThaw does.
 
 var (
 	errNothingWaits = errors.New("no guest waits for the next clusd")

@@ -271,8 +271,8 @@ func (g *guardian) clusdDied() {
 	}
 }
 
-// end stops everything and exits. After the death of clusd it tells the other nodes. It returns true
-// instead if the next clusd has taken it over.
+// end stops everything and exits. After the death of clusd it tells the other nodes. It returns
+// true instead if the next clusd has taken it over.
 func (g *guardian) end() (restarted bool) {
 	reason, reports := "clusd stops", g.orphaned && g.reporter != nil && g.lease.Incarnation != 0
 	if reports {

@@ -11,8 +11,8 @@ import (
 	"clusd/resmon/guard"
 )
 
-// This file models the guests and disks that outlast the death of clusd. The model thaws whatever an
-// Online names, so only the planner and the executor keep it safe.
+// This file models the guests and disks that outlast the death of clusd. The model thaws whatever
+// an Online names, so only the planner and the executor keep it safe.
 
 // frozen lists the resources that wait for a thaw.
 func (g *guardian) frozen() (list []resmon.Frozen) {
