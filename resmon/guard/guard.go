@@ -263,12 +263,16 @@ func (g *guardian) end(reason string) (restarted bool, err error) {
 	}()
 	g.freezeGuests()
 	g.stopGently(reason)
-	stopped := g.stopUntilDone(g.stopAwake, reason)
+	stopped := g.stopUntilDone(g.stopAwake, reason, g.deadline())
 	if g.waitEnd() != 0 {
 		if stopped && g.awaitRestart(ctx) {
 			return true, nil
 		}
-		stopped = g.stopUntilDone(g.stopAll, reason)
+		deadline := g.deadline()
+		if stopped { // only frozen resources are left, so their hosts get the time to clean up
+			deadline = Now() + int64(freshTime)
+		}
+		stopped = g.stopUntilDone(g.stopAll, reason, deadline)
 	}
 	if stopped {
 		g.reportStopped(ctx)

@@ -482,8 +482,7 @@ func (g *guardian) stopFresh(ctx context.Context, e Entry, deadline int64) (err 
 }
 
 // stopUntilDone repeats a forced stop after clusd has died, and reports whether it has succeeded.
-func (g *guardian) stopUntilDone(stop func(reason string, deadline int64) []Result, reason string) bool {
-	deadline := g.deadline()
+func (g *guardian) stopUntilDone(stop func(reason string, deadline int64) []Result, reason string, deadline int64) bool {
 	for try := range lastTries {
 		if !slices.ContainsFunc(stop(reason, deadline), unproved) {
 			return true
