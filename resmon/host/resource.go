@@ -142,7 +142,7 @@ func (r *resource) begin(ctx context.Context, number uint64, in []byte) (context
 // PENDING, because it may have started partly and must be terminated. It stays IDLE if the type
 // never began the start, since the type may then be unable to terminate it too.
 func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
-	if string(in) == types.Readopt && r.isOn() {
+	if string(in) == types.Readopt && !r.idle() { // also if it has failed to resume
 		return r.renumber(ctx, number)
 	}
 	r.turn.Lock()
