@@ -115,6 +115,7 @@ func (s *slot) resume(ctx context.Context, c Command) error {
 	defer m.mu.Unlock()
 	s.frozen, s.adopted = nil, false
 	s.number = c.Number
+	m.suspensions.end(s.id) // the answer of the host can overtake the notice of the guardian
 	if f := s.failedAs; f != nil && f.GetNumber() == c.Number {
 		s.fail(f.GetReason())
 	}
