@@ -49,10 +49,24 @@ sets:
     tier: ci
     tags: system
     race: true
-    packages: [clusdb/peer, resmon/guard, msrpc, internal/testkit/clustersim, failover/engine]
+    packages: [clusdb/peer, resmon/guard, msrpc]
     needs: [deps]
-    flags:
-      - {packages: ["..."], flags: [-test.timeout=40m, -test.short]}
+    flags: &race-flags [{packages: ["..."], flags: [-test.timeout=40m, -test.short]}]
+  # A simulated cluster takes nine times as long under the race detector. So these two sets have only
+  # tests in which nodes fail, hand over or change their leader. The set race-all has all tests.
+  - &race-simulated
+    name: race-engine
+    tier: ci
+    tags: system
+    race: true
+    packages: [failover/engine]
+    tests: ^Test(NodeDies|Fence|Halt|Succession|Yield|Suspension|Clone$|LiveMigration|LeaderChangeDuring|LeaderWithout|IncidentOutlasts|SecondCopy)
+    needs: [deps]
+    flags: *race-flags
+  - <<: *race-simulated
+    name: race-cluster
+    packages: [internal/testkit/clustersim]
+    tests: ^Test(Seeds$|NetworkSeeds|Regressions|JudgeAimed|FaultWhileVoteMoves|GuestsKeep|GuestOutlasts)
 
   - name: long
     tier: long
@@ -107,8 +121,8 @@ split:
   - {packages: [internal/testkit/clustersim], tests: ^Test(Seeds|NetworkSeeds$|Judge)}
   - {packages: [internal/workload/postgres/agent], tests: ^TestMutants$}
 
-# These packages test in virtual time, so they can run on the CPU time that other tests leave.
-virtual: [internal/testkit/clustersim]
+# These packages test in virtual time or only compute, so they can run on the CPU time that other tests leave.
+virtual: [internal/testkit/clustersim, failover, failover/engine, clusdb/lease]
 
 # These tests stay in the machine's PID and cgroup namespaces. In any others, clusd searches for a
 # resource's processes as it does in a container.
