@@ -5,7 +5,7 @@
 # `tests` is a regular expression for the names of top-level tests.
 
 # The limit on the CPU seconds of CI's tests in costs.tsv. Raise it only in a commit that says why.
-budget: 2940
+budget: 2680
 
 # A preparation runs whenever a job needs it. One that installs mostly waits for the network, so it
 # runs beside the compiler.
