@@ -52,8 +52,8 @@ sets:
     packages: [clusdb/peer, resmon/guard, msrpc]
     needs: [deps]
     flags: &race-flags [{packages: ["..."], flags: [-test.timeout=40m, -test.short]}]
-  # A simulated cluster takes nine times as long under the race detector. So these two sets have only
-  # tests in which nodes fail, hand over or change their leader. The set race-all has all tests.
+  # A simulated cluster takes about nine times as long under the race detector. So these two sets
+  # have only a sample of the tests of failures and handovers. The set race-all has all tests.
   - &race-simulated
     name: race-engine
     tier: ci
@@ -121,7 +121,8 @@ split:
   - {packages: [internal/testkit/clustersim], tests: ^Test(Seeds|NetworkSeeds$|Judge)}
   - {packages: [internal/workload/postgres/agent], tests: ^TestMutants$}
 
-# These packages test in virtual time or only compute, so they can run on the CPU time that other tests leave.
+# The tests of these packages never wait for the real clock, so they can run on the CPU time that
+# other tests leave.
 virtual: [internal/testkit/clustersim, failover, failover/engine, clusdb/lease]
 
 # These tests stay in the machine's PID and cgroup namespaces. In any others, clusd searches for a
